@@ -17,9 +17,9 @@ from certs.gate_secret import wanted_path
 from certs.serving_pods import may_be_served
 from cluster.client import Cluster, Document
 from cluster.installation.registration.webhooks import KINDS
-from cluster.key import Key
 from cluster.reads import get_or_none
 from cluster.resources import Resource
+from drain.objects.key import Key
 
 _MANAGER: Final = "usher-certs"
 """The field manager. It owns only the caBundles and the gate's path; installers keep the rest."""

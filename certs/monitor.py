@@ -44,9 +44,9 @@ from cluster.installation.registration.webhooks import (
     WebhookConfiguration,
     find_installations,
 )
-from cluster.key import Key
 from cluster.resources import MUTATING_CONFIGURATIONS
 from cluster.responses.missing_permissions import is_refusal_final, retry_until_decided
+from drain.objects.key import Key
 from rules.model.decode import decode
 
 _log = structlog.get_logger()

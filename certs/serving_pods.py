@@ -9,9 +9,9 @@ from typing import Final
 
 from cluster.client import Cluster, Document
 from cluster.installation.registration.webhooks import WebhookConfiguration
-from cluster.key import Key
 from cluster.resources import Resource
 from cluster.responses.listing import as_document
+from drain.objects.key import Key
 from rules.model.decode import decode
 
 _ENDPOINT_SLICES: Final = Resource("discovery.k8s.io", "v1", "endpointslices")

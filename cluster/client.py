@@ -12,12 +12,12 @@ from msgspec import Raw, field
 from cluster.backoff import jittered
 from cluster.connection.transport import APPLY, JSON, STREAM_TIMEOUT, HttpRequest, Transport
 from cluster.failures import NotFound, Rejected, ServerFailure, TooManyRequests, Unreachable
-from cluster.key import Key
 from cluster.resources import NODES, PODS, Resource
 from cluster.responses.decoding import RequestAttributes, decode, describe_error
 from cluster.responses.listing import Listing, ListQuery, Model, OnUnreadable, Page, fail_list
 from cluster.responses.paging import PageTooLarge, next_limit, smaller_limit
 from cluster.responses.watch import WATCH_SECONDS, WatchEvent, read_events
+from drain.objects.key import Key
 from rules.model.api import ApiType
 from rules.model.decode import Encoded
 

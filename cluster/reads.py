@@ -5,8 +5,8 @@ from typing import Any
 
 from cluster.client import Cluster, Document
 from cluster.failures import Forbidden, NotFound, Unauthenticated
-from cluster.key import Key
 from cluster.resources import Resource
+from drain.objects.key import Key
 
 
 async def get_or_none(

@@ -4,7 +4,7 @@ from dataclasses import dataclass
 from typing import Final
 from urllib.parse import quote
 
-from cluster.key import Key
+from drain.objects.key import Key
 from rules.model.api import GROUP, VERSION
 from rules.model.policies import POLICY_GROUP, POLICY_VERSION
 

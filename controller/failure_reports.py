@@ -21,13 +21,14 @@ from cluster.failures import (
     TooManyRequests,
     TooManyRequestsCause,
 )
-from cluster.key import Key, PodId
+from cluster.key import PodId
 from cluster.resources import EVICTION_REQUESTS
 from cluster.responses.missing_permissions import is_refusal_new
 from controller.add_on_base import AddOn, AddOnContext
 from controller.eviction.caches import MAX_REQUESTS
 from controller.eviction.planning.writes import status_write
 from controller.eviction.routing import WorkItem, target_uid
+from drain.objects.key import Key
 from rules.model.api import EvictionRequest, PodReference
 from rules.model.lifecycle.controller_failure import (
     FAILURE_CONDITION,

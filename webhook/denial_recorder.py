@@ -16,9 +16,9 @@ from prometheus_client import Counter
 from cluster.client import Cluster
 from cluster.event import Event, involved_objects
 from cluster.failures import ClusterFailure
-from cluster.key import Key
 from cluster.recorder import MAX_MESSAGE, Record
 from cluster.resources import EVICTIONS
+from drain.objects.key import Key
 from rules.evaluate import Violation
 from rules.model.api import Eviction
 from rules.model.decode import DecodeError, decode

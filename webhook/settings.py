@@ -6,7 +6,7 @@ from datetime import timedelta
 from pathlib import Path
 from typing import Final
 
-from cluster.key import Key
+from drain.objects.key import Key
 from rules.mutate import MUTATIONS
 from rules.rule_parts.installation import DEFAULT_WAIT_LIMIT, RECLAIM_TAINTS
 from rules.rule_parts.mutation import ApiMode

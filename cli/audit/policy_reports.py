@@ -10,8 +10,8 @@ from datetime import datetime
 from typing import Any, Final, NamedTuple
 
 from cli.validation.report.findings import DocumentReport, Finding, Report, Severity
-from cluster.key import Key
 from cluster.resources import Resource
+from drain.objects.key import Key
 from rules.text.texts import truncate
 
 NAME: Final = "usher-audit"

@@ -18,9 +18,10 @@ from cluster.client import Cluster
 from cluster.failures import NotFound
 from cluster.files.documents import Document
 from cluster.files.positions import NOWHERE
-from cluster.key import Key, PodId
+from cluster.key import PodId
 from cluster.resources import CLUSTER_POLICIES, PODS, Resource
 from cluster.responses.listing import as_json
+from drain.objects.key import Key
 from drain.objects.pod import Pod, decode_leniently
 from rules.model import api
 from rules.model.api import GROUP

@@ -11,7 +11,7 @@ from cli.command_line.durations import Duration
 from cli.command_line.model import Option, Options
 from cli.command_line.values import KEY, ParserParamType
 from cli.terminal.exits import InputError
-from cluster.key import Key
+from drain.objects.key import Key
 
 ADDRESS: Final = ParserParamType("host:port", Address.parse)
 

@@ -11,8 +11,8 @@ from cli.command_line.model import Option
 from cli.command_line.values import KEY
 from cli.connection.clients import ClusterOptions, connect
 from cluster.client import Cluster
-from cluster.key import Key
 from cluster.resources import MUTATING_CONFIGURATIONS, VALIDATING_CONFIGURATIONS
+from drain.objects.key import Key
 
 
 class StorageOptions(ClusterOptions):

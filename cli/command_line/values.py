@@ -9,7 +9,7 @@ import click
 from pydantic import Field
 
 from cli.command_line.model import Option
-from cluster.key import Key
+from drain.objects.key import Key
 from rules.text.times import parse_time
 
 _SIZE_UNITS: Final = {"Mi": 1024**2, "Ki": 1024, "": 1}

@@ -14,10 +14,10 @@ from cli.conformance.validation import EvictionRevision, find_protocol_violation
 from cluster.caches.informer import Informer
 from cluster.caches.store import Store, decode_metadata
 from cluster.client import Cluster
-from cluster.key import Key
 from cluster.resources import EVICTIONS
 from controller.eviction.ownership import MANAGER
 from controller.metrics import Metrics
+from drain.objects.key import Key
 from rules.model.api import Eviction, ResponderStatus
 from rules.model.decode import Encoded, decode
 

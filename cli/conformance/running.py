@@ -15,7 +15,7 @@ from cli.connection.upstream import QUESTION, why_upstream_is_unknown
 from cli.terminal.exits import InputError
 from cli.terminal.progress import spinner
 from cluster.client import Cluster
-from cluster.key import Key
+from drain.objects.key import Key
 
 
 class ScenarioResult(NamedTuple):

@@ -15,7 +15,6 @@ from msgspec.structs import replace
 
 from cluster.client import Cluster
 from cluster.failures import Conflict, NotFound
-from cluster.key import Key
 from cluster.resources import EVICTIONS, PODS
 from cluster.responses.listing import as_document
 from controller.eviction.ownership import MANAGER
@@ -25,6 +24,7 @@ from controller.eviction.planning.eviction import plan_eviction
 from controller.eviction.planning.metadata import ParticipantRole
 from controller.eviction.planning.snapshot import Snapshot, TargetPod
 from controller.eviction.planning.writes import Plan, Write, eviction_write
+from drain.objects.key import Key
 from rules.evaluate import evaluate
 from rules.model.api import (
     API_VERSION,

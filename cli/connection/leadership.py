@@ -7,9 +7,9 @@ from cli.connection.controller_settings import ControllerSettings, read_controll
 from cli.terminal.times import format_ago
 from cluster.client import Document
 from cluster.connection.server_time import SETTLING
-from cluster.key import Key
 from cluster.leases.controller_lease import STEADY_SINCE, Pause, read_pause_state
 from cluster.leases.times import parse_lease_time
+from drain.objects.key import Key
 from rules.text.texts import printable
 from rules.text.times import add_duration
 

@@ -5,7 +5,7 @@ from typing import Annotated, Final
 from cli.command_line.model import Option, Options
 from cli.command_line.values import KEY
 from cluster.connection.kubeconfig import own_namespace
-from cluster.key import Key
+from drain.objects.key import Key
 
 _DEFAULT_NAMESPACE: Final = "kube-system"
 _CHART_NAMESPACE: Final = "usher-system"

@@ -8,10 +8,10 @@ from cli.command_line.namespace_names import describe_missing_namespace
 from cli.terminal.exits import InputError
 from cluster.client import Cluster
 from cluster.failures import Forbidden
-from cluster.key import Key
 from cluster.reads import get_or_none, if_permitted
 from cluster.resources import NAMESPACES, PODS
 from cluster.responses.listing import Listing, as_json
+from drain.objects.key import Key
 
 
 async def reject_missing_namespace(cluster: Cluster, namespace: str) -> None:

@@ -9,8 +9,8 @@ from typing import Final
 
 from cli.drain.retries import ignoring_missing_object
 from cluster.client import Cluster, Document
-from cluster.key import Key
 from cluster.resources import NODES
+from drain.objects.key import Key
 from drain.objects.pod import Pod
 
 UNCORDONED: Final = "was not evicted: its node was uncordoned"

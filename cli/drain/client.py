@@ -9,10 +9,10 @@ from cli.terminal.exits import InputError
 from cluster.connection.kubeconfig import Kubeconfig
 from cluster.connection.transport import HttpRequest
 from cluster.failures import ClusterFailure, Rejected
-from cluster.key import Key
 from cluster.leases.controller_lease import annotation
 from cluster.own_objects import COMMON_LABELS_ANNOTATION, OwnObjectsClient, writes_own_object
 from cluster.responses.denials import is_from_other_rule
+from drain.objects.key import Key
 
 
 class DrainClient(OwnObjectsClient):

@@ -13,7 +13,7 @@ from cli.command_line.model import Option
 from cli.connection.clients import ClusterOptions, NamespaceOptions
 from cli.connection.leases import LeaseOptions
 from cli.forecast.preflight.check import AcceptedRisks
-from cluster.key import Key
+from drain.objects.key import Key
 from rules.model.lifecycle.request_metadata import DRAIN_REQUESTER
 
 

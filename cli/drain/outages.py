@@ -12,8 +12,8 @@ from cli.forecast.state import ClusterState
 from cli.terminal.log_lines import echo_inert
 from cluster.client import Cluster
 from cluster.failures import Forbidden
-from cluster.key import Key
 from drain.disruption.workload_protection import is_service
+from drain.objects.key import Key
 from rules.text.texts import printable
 
 

@@ -11,10 +11,10 @@ from cli.status.live import StatusCache
 from cluster.client import Cluster
 from cluster.drain.hold.pdbs import read_pdbs
 from cluster.failures import NotFound
-from cluster.key import Key
 from cluster.resources import PODS
 from controller.eviction.planning.deadline import has_request_expired
 from drain.disruption.slots import STUCK_TIME, EvictionCandidate, find_blocker
+from drain.objects.key import Key
 from drain.objects.pod import Pod
 from rules.model.decode import decode_model
 from rules.model.lifecycle.request_metadata import deadline_of, is_done, wants_eviction

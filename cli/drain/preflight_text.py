@@ -12,7 +12,7 @@ from rich.text import Text
 from cli.forecast.prediction.interruptions import INTERRUPTED, Interruption, describe_interruptions
 from cli.forecast.preflight.check import DrainEffect
 from cli.forecast.preflight.results import PreflightResult
-from cluster.key import Key
+from drain.objects.key import Key
 from rules.text.hazards import find_hazards
 from rules.text.texts import list_first, pluralize, printable
 from rules.text.times import format_duration

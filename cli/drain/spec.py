@@ -6,9 +6,9 @@ from dataclasses import dataclass
 from datetime import datetime, timedelta
 from typing import Any, Final
 
-from cluster.key import Key
 from controller.eviction.planning.expired_requests import has_missed_deadline
 from drain.hold.requests import is_open
+from drain.objects.key import Key
 from drain.objects.pod import Pod
 from rules.model.api import API_VERSION, EvictionRequest, Intent, PodReference
 from rules.model.lifecycle.request_metadata import (

@@ -10,7 +10,7 @@ from click.core import ParameterSource
 from cli.connection.clients import ClusterOptions
 from cli.drain.outcomes import describe_departures
 from cli.drain.running import DrainRun
-from cluster.key import Key
+from drain.objects.key import Key
 from rules.text.texts import pluralize, printable
 
 _SCOPE: Final = {"namespace", "selector", "pod_selector", *ClusterOptions.model_fields}

@@ -19,11 +19,12 @@ from cli.status.overview import PodFilter
 from cluster.backoff import retry
 from cluster.client import Cluster
 from cluster.failures import ClusterFailure
-from cluster.key import Key, PodId
+from cluster.key import PodId
 from controller.eviction.planning.expired_requests import has_missed_deadline
 from controller.eviction.planning.request_deadlines import is_overdue
 from controller.eviction.routing import target_uid
 from drain.hold.requests import is_open
+from drain.objects.key import Key
 from drain.objects.pod import Pod
 from rules.model.api import EVICTOR, EvictionRequest
 from rules.model.lifecycle.request_metadata import is_done, is_queued, wants_eviction

@@ -20,9 +20,9 @@ from cli.terminal.log_lines import echo_inert
 from cluster.client import Cluster, Document
 from cluster.drain.hold.store import HoldStore
 from cluster.failures import ClusterFailure, Conflict, Forbidden
-from cluster.key import Key
 from cluster.resources import EVICTION_REQUESTS, NODES, Resource
 from cluster.responses.missing_permissions import is_permission_missing
+from drain.objects.key import Key
 from drain.objects.pod import Pod
 from rules.model.api import EvictionRequest
 from rules.model.hold_record import EvictionHold

@@ -26,8 +26,8 @@ from cluster.installation.registration.webhooks import (
     ConfigurationKey,
     Webhook,
 )
-from cluster.key import Key
 from controller.add_ons.surge.deployments import AutoscalerObject
+from drain.objects.key import Key
 from drain.objects.node import Node
 from drain.objects.pod import Pod
 from drain.objects.workload import Workload

@@ -14,11 +14,11 @@ from cli.terminal.progress import progress_counter
 from cluster.client import Cluster, Document
 from cluster.connection.kubeconfig import Kubeconfig
 from cluster.failures import Forbidden, NotFound
-from cluster.key import Key
 from cluster.leases.controller_lease import RATE_LIMITS_ANNOTATION, read_pause_state
 from cluster.resources import DISRUPTION_BUDGETS, EVICTION_REQUESTS, NODES, PODS, Resource
 from cluster.responses.listing import as_document
 from controller.add_ons.node_health.planning.token_bucket import StoredBuckets
+from drain.objects.key import Key
 from rules.model.api import API_VERSION
 from rules.model.decode import DecodeError, decode_model, load
 from rules.text.texts import printable

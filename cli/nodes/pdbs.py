@@ -4,10 +4,10 @@ from collections.abc import Iterable, Iterator, Mapping
 from typing import NamedTuple
 
 from cli.forecast.objects.pdb_index import pdb_index
-from cluster.key import Key
 from controller.add_ons.node_health.planning.pods import GRACE, NodePod
 from controller.add_ons.node_health.planning.zones import Node
 from drain.disruption.pdbs import find_pdb_denial, pdbs_for_pod
+from drain.objects.key import Key
 from drain.objects.pdb import Pdb
 from drain.objects.pod import PodForPdbCheck
 

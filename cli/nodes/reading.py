@@ -12,11 +12,11 @@ from cli.nodes.pdbs import PdbBlockedPod, find_blocked_pods
 from cli.terminal.exits import InputError
 from cli.terminal.progress import with_progress_bar
 from cluster.files.content import MAX_DUMP_BYTES
-from cluster.key import Key
 from controller.add_ons.node_health.planning.plan import NodeHealthSnapshot, request_name
 from controller.add_ons.node_health.planning.pods import NodeHealthRequest, NodePod, PodIndex
 from controller.add_ons.node_health.planning.token_bucket import StoredBuckets, from_lease_state
 from controller.add_ons.node_health.planning.zones import HEALTH_TAINTS, Node
+from drain.objects.key import Key
 from drain.objects.node import Node as NodeObject
 from drain.objects.pdb import Pdb
 from drain.objects.pod import Pod, PodForPdbCheck

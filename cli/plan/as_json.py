@@ -4,7 +4,6 @@ from datetime import datetime
 from typing import Any, NamedTuple
 
 from cli.plan.blockers import Blockers
-from cluster.key import Key
 from controller.eviction.plan import EVICTOR, ReconcileKind, plan
 from controller.eviction.planning.extensions import PlanningOptions, apply_deadline_and_retry_delay
 from controller.eviction.planning.snapshot import Snapshot
@@ -15,6 +14,7 @@ from controller.evictor.planning import (
     recover_attempts,
     responder_status_write,
 )
+from drain.objects.key import Key
 from rules.model.api import PodReference
 
 

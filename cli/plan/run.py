@@ -20,9 +20,9 @@ from cli.terminal.log_lines import echo_inert
 from cli.terminal.progress import progress_bar_if_piped
 from cli.terminal.suggestions import did_you_mean
 from cluster.files.content import MAX_DUMP_BYTES
-from cluster.key import Key
 from controller.eviction.plan import EVICTOR, ReconcileKind
 from controller.eviction.planning.snapshot import Snapshot
+from drain.objects.key import Key
 from rules.field import Path
 from rules.model.api import Time
 from rules.model.decode import DecodeError, decode_model

@@ -12,10 +12,10 @@ from cli.status.selecting import NODE, split_pods_and_nodes
 from cli.status.summary import HELD_PODS, with_unlisted
 from cli.terminal.exits import InputError
 from cluster.files.content import MAX_DUMP_BYTES
-from cluster.key import Key
 from controller.eviction.planning.snapshot import Snapshot
 from drain.hold.clock import is_silent
 from drain.hold.decoding import in_current_format
+from drain.objects.key import Key
 from rules.model.api import ApiType
 from rules.model.hold_record import EvictionHold
 from rules.text.texts import printable

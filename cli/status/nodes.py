@@ -18,9 +18,9 @@ from cli.status.remaining import PodOnCordonedNode, remaining_pods
 from cli.status.summary import HELD_PODS, with_unlisted
 from cluster.client import Cluster
 from cluster.failures import Forbidden
-from cluster.key import Key
 from cluster.reads import get_or_none
 from cluster.resources import DISRUPTION_BUDGETS, NODES
+from drain.objects.key import Key
 from drain.objects.node import Node, NodeDrainState
 from drain.objects.pdb import Pdb
 from rules.model.decode import decode

@@ -12,8 +12,8 @@ from cli.connection.leadership import Leadership
 from cli.status.remaining import PodOnCordonedNode
 from cli.status.upstream_evictor import cause_after_denial
 from cli.status.waits import PolicyHold, find_hold, waiting_holds
-from cluster.key import Key
 from controller.evictor.planning import AttemptResult, EvictionAttempts
+from drain.objects.key import Key
 from rules.model.api import ApiType, Condition, Eviction, EvictionRequest, Time
 from rules.model.hold_record import EvictionHold
 from rules.model.lifecycle.absent_responders import absent_responder_message

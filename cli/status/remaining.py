@@ -9,7 +9,7 @@ from typing import Final, NamedTuple
 
 from cli.forecast.preflight.check import AcceptedRisks, DrainEffect, PreflightContext
 from cli.forecast.preflight.results import PreflightResult, check_pod
-from cluster.key import Key
+from drain.objects.key import Key
 from drain.objects.pod import Pod
 
 _ALL_RISKS: Final = AcceptedRisks(ignore_daemonsets=True, delete_emptydir_data=True, force=True)

@@ -6,8 +6,8 @@ from typing import Final, NamedTuple
 from cli.status.overview import PodFilter
 from cluster.client import Cluster
 from cluster.failures import Forbidden, NotFound
-from cluster.key import Key
 from cluster.resources import NODES
+from drain.objects.key import Key
 
 NODE: Final = "node/"
 POD: Final = "pod/"

@@ -33,12 +33,12 @@ from cluster.failures import (
     TooManyRequests,
     WatchStalled,
 )
-from cluster.key import Key
 from cluster.process.containment import FailureLog
 from cluster.process.grace import GRACE_SECONDS, GracePeriod
 from cluster.resources import Resource
 from cluster.responses.missing_api import HIDDEN_CRDS
 from cluster.responses.watch import WatchEvent
+from drain.objects.key import Key
 from rules.model.api import GROUP
 from rules.model.decode import DecodeError, Encoded
 

@@ -11,8 +11,8 @@ from collections.abc import Callable, Hashable, Iterable, Iterator, Sequence
 from itertools import islice
 from typing import Any, Final, NamedTuple
 
-from cluster.key import Key
 from cluster.process.containment import FailureLog
+from drain.objects.key import Key
 from rules.model.api import ApiType
 from rules.model.decode import Encoded, decode
 

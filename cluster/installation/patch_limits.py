@@ -9,9 +9,9 @@ from collections.abc import AsyncIterator, Iterator
 from typing import Final, NamedTuple
 
 from cluster.client import Cluster, Document
-from cluster.key import Key
 from cluster.reads import get_or_none
 from cluster.resources import CLUSTER_ROLES, Resource
+from drain.objects.key import Key
 
 _ADMISSION: Final = "admissionregistration.k8s.io"
 ADMISSION_POLICIES: Final = Resource(_ADMISSION, "v1", "validatingadmissionpolicies")

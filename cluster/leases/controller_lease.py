@@ -11,10 +11,10 @@ from typing import Final, NamedTuple, Protocol
 
 from cluster.client import Cluster, Document
 from cluster.failures import ClusterFailure
-from cluster.key import Key
 from cluster.leases.leader_election import ElectionTimings, LeaderElector
 from cluster.leases.memory import LeaseMemory
 from cluster.leases.times import parse_lease_time, renew_time
+from drain.objects.key import Key
 from rules.text.times import format_time
 
 RATE_LIMITS_ANNOTATION: Final = "usher.dev/node-health-budgets"

@@ -19,8 +19,8 @@ from cluster.backoff import jittered
 from cluster.client import Cluster, Document
 from cluster.connection.renewal_priority import RenewalPriority, reserved_connection
 from cluster.failures import ClusterFailure, Conflict, Forbidden, NotFound, Unreachable
-from cluster.key import Key
 from cluster.resources import LEASES
+from drain.objects.key import Key
 
 ATTEMPTS: Final = 2
 """How many hanging requests fit into the renew deadline, as in client-go."""

@@ -11,7 +11,7 @@ from prometheus_client.core import Metric
 from prometheus_client.registry import Collector
 
 from cluster.backoff import backoff_delays, jittered, retry
-from cluster.key import Key
+from drain.objects.key import Key
 
 _MAX_REPORTED: Final = 16_384
 _FIRST_RESTART_SECONDS: Final = 1.0

@@ -20,7 +20,6 @@ from prometheus_client.registry import Collector
 
 from cluster.caches.store import Change, Entry
 from cluster.failures import NotFound
-from cluster.key import Key
 from cluster.process.metrics import MAX_SERIES, OTHER_NAMESPACES
 from cluster.resources import CLUSTER_POLICIES
 from controller.add_on_base import AddOn, AddOnContext
@@ -28,6 +27,7 @@ from controller.eviction.caches import PodCacheEntry, responder_names
 from controller.eviction.ownership import MANAGER
 from controller.eviction.routing import WorkItem
 from controller.metrics import PREFIX
+from drain.objects.key import Key
 from rules.model.policies import (
     POLICY_API_VERSION,
     SURGE_RESPONDER,

@@ -15,7 +15,6 @@ import msgspec
 from msgspec.structs import replace
 
 from cluster.caches.store import Entry, Index, Store
-from cluster.key import Key
 from controller.eviction.compression import CompressedObject, pack_eviction, pack_request
 from controller.eviction.large_values import short_owners, short_responders, short_text
 from controller.eviction.ownership import ManagedFields, drop_unowned_requester_labels
@@ -31,6 +30,7 @@ from controller.eviction.planning.snapshot import (
 from controller.eviction.pod_labels import MAX_LABELS, reduce_labels
 from drain.disruption.workload_protection import is_service
 from drain.hold.requests import has_old_hold, is_open
+from drain.objects.key import Key
 from drain.objects.owners import controller_of, workload_of
 from drain.objects.pdb import Pdb
 from drain.objects.pod_status import UntimedCondition, is_ready

@@ -4,12 +4,12 @@ from datetime import datetime
 from enum import StrEnum
 from typing import Final
 
-from cluster.key import Key
 from controller.eviction.planning.eviction import plan_eviction
 from controller.eviction.planning.metadata import plan_metadata
 from controller.eviction.planning.request import plan_request
 from controller.eviction.planning.snapshot import Snapshot
 from controller.eviction.planning.writes import Plan
+from drain.objects.key import Key
 
 
 class ReconcileKind(StrEnum):

@@ -4,11 +4,11 @@ from collections.abc import Iterator, Mapping, Sequence
 from typing import Final, NamedTuple
 
 from cluster.caches.store import Change, Entry
-from cluster.key import Key
 from controller.eviction.caches import InformerCaches, PodCacheEntry
 from controller.eviction.plan import EVICTOR, ReconcileKind
 from controller.eviction.planning.progression import active_evictor_status
 from controller.eviction.planning.request_deadlines import records_then_evict
+from drain.objects.key import Key
 from drain.objects.pdb import Pdb
 from rules.model.api import EVICTOR as EVICTOR_NAME
 from rules.model.api import Eviction, EvictionRequest, OwnerReference

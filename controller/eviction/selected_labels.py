@@ -13,11 +13,11 @@ from cluster.caches.policy_cache import PolicyCache
 from cluster.caches.store import Change, Store
 from cluster.client import Cluster
 from cluster.failures import ClusterFailure
-from cluster.key import Key
 from cluster.reads import get_or_none
 from cluster.resources import PODS
 from controller.eviction.caches import PodCacheEntry
 from controller.eviction.pod_labels import PartialLabels
+from drain.objects.key import Key
 from drain.objects.pdb import Pdb
 from rules.model.policies import LabelSelector
 

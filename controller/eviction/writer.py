@@ -10,11 +10,11 @@ import structlog
 
 from cluster.client import Cluster
 from cluster.failures import ClusterFailure, Conflict, Rejected
-from cluster.key import Key
 from cluster.resources import BY_NAME, PODS
 from controller.eviction.planning.writes import Write
 from controller.eviction.verification import CacheUpdater
 from controller.metrics import Metrics
+from drain.objects.key import Key
 from rules.evaluate import Verdict, evaluate
 from rules.model.api import Eviction, ObjectMeta
 from rules.model.decode import Encoded

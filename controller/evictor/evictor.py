@@ -21,7 +21,6 @@ from cluster.failures import (
     TooManyRequests,
     Unauthenticated,
 )
-from cluster.key import Key
 from cluster.recorder import Record
 from cluster.responses.verdict import Verdict, verdict_of
 from controller.eviction.caches import InformerCaches
@@ -50,6 +49,7 @@ from controller.evictor.uncached_check import UncachedCheck
 from controller.metrics import Metrics
 from drain.disruption.pdb_counts import clarify_counts
 from drain.disruption.pdbs import PdbDenial, find_pdb_denial, pdbs_for_pod
+from drain.objects.key import Key
 from rules.model.api import Eviction, EvictionRequest, PodReference
 from rules.model.lifecycle.delete_options import requested_annotations, requested_options
 

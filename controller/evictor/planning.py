@@ -13,7 +13,6 @@ from typing import Any, Final, NamedTuple
 from msgspec.structs import replace
 
 from cluster.event import Event
-from cluster.key import Key
 from controller.eviction.planning.assumptions import PodIsGone
 from controller.eviction.planning.events import eviction_denied_event
 from controller.eviction.planning.progression import active_evictor_status
@@ -22,6 +21,7 @@ from controller.eviction.planning.snapshot import Snapshot
 from controller.eviction.planning.target import ResolvedTarget
 from controller.eviction.planning.writes import EVICTIONS, Write, status_write
 from drain.disruption.pdbs import PdbDenial
+from drain.objects.key import Key
 from rules.model.api import MAX_MESSAGE, Eviction, PodReference, ResponderStatus
 from rules.model.lifecycle.progress import (
     AWAITING_RETRY_MESSAGE,

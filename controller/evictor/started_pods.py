@@ -2,12 +2,12 @@
 
 from collections.abc import Iterable
 
-from cluster.key import Key
 from controller.eviction.caches import InformerCaches
 from controller.eviction.pdbs import pod_for_pdb_check
 from drain.disruption.pdb_outlook import is_healthy
 from drain.disruption.pdbs import pdb_selects_pod, pdbs_for_pod
 from drain.hold.responders import has_disruption_started
+from drain.objects.key import Key
 from drain.objects.pdb import Pdb
 from drain.objects.pod import PodForPdbCheck
 from rules.model.api import Eviction

@@ -8,11 +8,11 @@ may have left before the PDB could refuse any call.
 from datetime import datetime, timedelta
 from typing import Final, NamedTuple
 
-from cluster.key import Key
 from controller.eviction.caches import InformerCaches
 from controller.eviction.pdbs import pdbs_in_namespace, pod_for_pdb_check
 from drain.disruption.pdb_outlook import is_healthy
 from drain.disruption.pdbs import UNGUARDED_PHASES, pdb_selects_pod
+from drain.objects.key import Key
 from drain.objects.owners import workload_of
 from drain.objects.pdb import Pdb
 from drain.objects.virtual_clusters import host_owner_of

@@ -5,8 +5,8 @@ from typing import Final
 from cluster.client import Cluster
 from cluster.drain.hold.nodes import NodeReader
 from cluster.failures import ClusterFailure
-from cluster.key import Key
 from cluster.resources import PODS
+from drain.objects.key import Key
 from rules.model.decode import DecodeError
 
 _NODE_SECONDS: Final = 4.0

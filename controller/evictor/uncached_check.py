@@ -6,12 +6,12 @@ from cluster.client import Cluster
 from cluster.drain.hold.nodes import NodeReader
 from cluster.drain.hold.pdbs import read_pdbs
 from cluster.failures import ClusterFailure
-from cluster.key import Key
 from cluster.reads import get_or_none
 from cluster.resources import EVICTION_REQUESTS
 from controller.eviction.caches import InformerCaches, read_request
 from controller.eviction.verification import CacheUpdater, StaleCacheError
 from controller.evictor.started_pods import reason_to_defer, started_pods
+from drain.objects.key import Key
 from drain.objects.node import NodeDrainState
 from rules.model.api import Eviction, EvictionRequest
 from rules.model.lifecycle.request_metadata import allows_default_evictor, node_cordoned_by_command

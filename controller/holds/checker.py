@@ -16,7 +16,6 @@ from cluster.drain.hold.pdbs import read_pdb_problem
 from cluster.drain.hold.store import HoldStore, write_problem
 from cluster.event import involved_objects, pod_reference
 from cluster.failures import ClusterFailure
-from cluster.key import Key
 from cluster.reads import get_or_none
 from cluster.resources import EVICTION_REQUESTS
 from controller.eviction.caches import InformerCaches
@@ -45,6 +44,7 @@ from drain.hold.pod_view import waiting_pod
 from drain.hold.requests import first_hold, is_open
 from drain.hold.responders import has_disruption_started, has_surge_ended
 from drain.hold.review import StoppedCommand
+from drain.objects.key import Key
 from drain.objects.tolerations import Toleration
 from rules.model.api import Eviction, EvictionRequest, EvictionResponder, PodReference
 from rules.model.decode import DecodeError, decode

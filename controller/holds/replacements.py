@@ -4,7 +4,7 @@ from collections.abc import Callable
 from collections.abc import Set as AbstractSet
 from typing import Final, NamedTuple
 
-from cluster.key import Key
+from drain.objects.key import Key
 
 
 class SurgedPods(NamedTuple):

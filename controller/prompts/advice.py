@@ -3,8 +3,8 @@
 import shlex
 from typing import Final
 
-from cluster.key import Key
 from drain.disruption.workload_protection import is_deployment
+from drain.objects.key import Key
 from rules.text.texts import printable
 
 RETRY_ANNOTATION: Final = "usher.dev/retry"

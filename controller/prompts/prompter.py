@@ -19,7 +19,6 @@ import structlog
 
 from cluster.caches.store import Change
 from cluster.failures import ClusterFailure, NotFound
-from cluster.key import Key
 from cluster.resources import PODS
 from controller.add_on_base import AddOn, AddOnContext
 from controller.eviction.caches import PodCacheEntry
@@ -32,6 +31,7 @@ from controller.workloads.index import (
     template_of,
 )
 from controller.workloads.owners import has_scale, read_scale, scaled_objects
+from drain.objects.key import Key
 from rules.model.api import OwnerReference, PodReference
 from rules.model.hold_record import is_recent
 

@@ -2,9 +2,9 @@
 
 from typing import Final
 
-from cluster.key import Key
 from controller.add_on_base import AddOnContext
 from drain.hold.autoscaler import PodOnNode
+from drain.objects.key import Key
 from rules.model.hold_record import EvictionHold
 
 _NODE_BOUND: Final = ("DaemonSet/", "Node/")

@@ -19,10 +19,10 @@ from prometheus_client import Gauge
 from cluster.client import Cluster
 from cluster.failures import ClusterFailure, Forbidden, NotFound
 from cluster.installation.upstream import UpstreamState
-from cluster.key import Key
 from cluster.resources import CLUSTER_ROLES
 from controller.eviction.ownership import ManagedFields
 from controller.upstream.probe import MANAGER, UpstreamProbe
+from drain.objects.key import Key
 from rules.model.api import ApiType
 from rules.model.decode import DecodeError, Encoded, decode
 from rules.model.lifecycle.states import CLOCK_SKEW

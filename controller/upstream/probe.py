@@ -15,8 +15,8 @@ from typing import Any, Final
 from cluster.client import Cluster
 from cluster.failures import Conflict, NotFound
 from cluster.installation.upstream import PROBE_REQUESTER
-from cluster.key import Key
 from cluster.resources import EVICTION_REQUESTS
+from drain.objects.key import Key
 from rules.model.api import API_VERSION, Intent
 from rules.text.times import format_time, parse_time
 

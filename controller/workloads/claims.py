@@ -5,10 +5,10 @@ from typing import Final
 from cachetools import TTLCache
 
 from cluster.client import Cluster
-from cluster.key import Key
 from cluster.reads import get_or_none
 from cluster.resources import Resource
 from drain.disruption.surge import Claim
+from drain.objects.key import Key
 
 _CACHE_SIZE: Final = 4096
 _CACHE_SECONDS: Final = 10.0

@@ -4,9 +4,9 @@ from collections.abc import Iterable
 from typing import Final, NamedTuple
 
 from cluster.client import Cluster
-from cluster.key import Key
 from cluster.reads import get_or_none
 from cluster.resources import DEPLOYMENTS, REPLICA_SETS, Resource
+from drain.objects.key import Key
 
 _ROLLOUT: Final = "Rollout"
 _RESOURCES: Final = {

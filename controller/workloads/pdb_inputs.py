@@ -7,13 +7,13 @@ from typing import Final
 from msgspec.structs import replace
 
 from cluster.caches.store import Change, Entry
-from cluster.key import Key
 from controller.eviction.caches import InformerCaches, PodCacheEntry, unpack_pod
 from controller.eviction.pdbs import pdbs_in_namespace, pod_for_pdb_check
 from controller.eviction.planning.target import ResolvedTarget
 from drain.disruption.pdb_outlook import recount
 from drain.disruption.pdbs import pdb_selects_pod
 from drain.disruption.slots import STUCK_TIME, EvictionCandidate
+from drain.objects.key import Key
 from drain.objects.pdb import Pdb
 from drain.objects.pod import PodForPdbCheck
 from rules.model.api import EVICTOR, EvictionRequest, PodReference

@@ -20,7 +20,7 @@ from cli.forecast.report.building import build_report
 from cli.forecast.report.text import render
 from cluster.client import _NODE_PAGE_SIZE, PAGE_SIZE
 from cluster.connection.kubeconfig import find_kubeconfig
-from cluster.key import Key
+from drain.objects.key import Key
 from rules.model.api import RESPONDERS_ANNOTATION
 from tests.e2e.cluster import Cluster, running_cluster
 from tests.e2e.times import ago

@@ -13,11 +13,11 @@ import msgspec
 import yaml
 
 from cluster.failures import NotFound
-from cluster.key import Key
 from cluster.resources import CLUSTER_POLICIES, NAMESPACES, PODS
 from controller.add_ons.surge.reconciler import SurgeSettings
 from controller.app import Controller, Settings
 from controller.metrics import Metrics
+from drain.objects.key import Key
 from tests.controller import memory
 from tests.fakes.lists import Listed
 from tests.patience import PATIENCE

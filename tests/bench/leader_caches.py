@@ -5,12 +5,12 @@ from pathlib import Path
 
 from cluster.caches.store import MAX_DELETED, Store
 from cluster.event import Event, EventLevel
-from cluster.key import Key
 from cluster.recorder import EventRecorder
 from cluster.resources import PODS
 from cluster.responses.decoding import RequestAttributes
 from cluster.responses.missing_permissions import PermissionHistory
 from controller.add_ons.keep_available import ties
+from drain.objects.key import Key
 
 _ENTRIES = 30_000
 """More than any of these caches keeps."""

@@ -8,7 +8,7 @@ from cli.drain.spec import DrainSpec
 from cli.forecast.preflight.check import PreflightContext
 from cli.forecast.preflight.results import check_pod
 from cli.status.overview import PodEviction
-from cluster.key import Key
+from drain.objects.key import Key
 from drain.objects.pod import Pod
 from rules.model.api import EvictionRequest
 from rules.text.times import ZERO

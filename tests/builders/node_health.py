@@ -4,7 +4,6 @@ from collections.abc import Iterable, Mapping
 from datetime import UTC, datetime, timedelta
 from typing import Any, Final
 
-from cluster.key import Key
 from controller.add_ons.node_health.planning.plan import (
     REQUESTER,
     NodeHealthPlan,
@@ -15,6 +14,7 @@ from controller.add_ons.node_health.planning.pods import NodeHealthRequest, Node
 from controller.add_ons.node_health.planning.token_bucket import CAPACITY, ZoneBucket
 from controller.add_ons.node_health.planning.zones import EVICTION_RATE, Health, Node, Zone
 from controller.eviction.planning.writes import Write, request_write
+from drain.objects.key import Key
 from rules.model.api import Intent, PodReference
 
 START: Final = datetime(2026, 7, 1, 12, tzinfo=UTC)

@@ -26,10 +26,10 @@ from cluster.failures import (
     Unreachable,
     WatchStalled,
 )
-from cluster.key import Key
 from cluster.resources import EVICTIONS, PODS
 from cluster.responses import watch as watch_module
 from cluster.responses.listing import as_document
+from drain.objects.key import Key
 from tests.cluster.authority import HOST, Signed, server_context, serving
 
 KEY: Final = Key("default", "pod-1-web")

@@ -25,8 +25,8 @@ from cluster.failures import (
     Unreachable,
     UntrustedCertificate,
 )
-from cluster.key import Key
 from cluster.resources import PODS
+from drain.objects.key import Key
 from tests.cluster.authority import HOST, Signed, server_context, serving
 from tests.fakes.programs.scripts import write_launcher
 from tests.fakes.programs.socks_proxy import socks_proxy

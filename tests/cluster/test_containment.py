@@ -9,11 +9,11 @@ from structlog.testing import capture_logs
 
 from cluster.caches.informer import Informer
 from cluster.caches.store import Index, Store
-from cluster.key import Key
 from cluster.process.containment import ContainedRegistry, restart_on_error
 from cluster.resources import PODS
 from cluster.responses.watch import WatchEvent
 from controller.metrics import Metrics
+from drain.objects.key import Key
 from rules.model.decode import DecodeError, decode
 from tests.fakes import virtual_time
 from tests.fakes.lists import FakeLists, Listed

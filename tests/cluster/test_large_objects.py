@@ -14,12 +14,12 @@ from cluster.client import PAGE_SIZE, Cluster
 from cluster.connection import pool
 from cluster.connection.kubeconfig import find_kubeconfig
 from cluster.failures import ServerFailure
-from cluster.key import Key
 from cluster.leases.leader_election import ElectionTimings, LeaderElector
 from cluster.resources import PODS
 from cluster.responses import paging, watch
 from cluster.responses.decoding import without_deep_values
 from cluster.responses.listing import ListQuery, as_document, as_json
+from drain.objects.key import Key
 from rules.model.decode import load
 from tests.patience import PATIENCE
 

@@ -6,9 +6,9 @@ import pytest
 
 from cluster.connection.transport import Transport
 from cluster.failures import Rejected
-from cluster.key import Key
 from cluster.own_objects import REMEDY, OwnObjectsClient
 from cluster.resources import DEPLOYMENTS, EVICTION_REQUESTS, EVICTIONS, LEASES, NODES
+from drain.objects.key import Key
 
 KEY = Key("shop", "web")
 TEAM = {"team": "platform"}

@@ -3,8 +3,8 @@
 import pytest
 from yarl import URL
 
-from cluster.key import Key
 from cluster.resources import EVICTIONS, NAMESPACES, PODS
+from drain.objects.key import Key
 
 
 def test_resource_paths_include_namespace_name_and_subresource() -> None:

@@ -17,9 +17,9 @@ from cluster.caches.watch_check import check_watch
 from cluster.client import PROBE, Cluster
 from cluster.connection import transport
 from cluster.connection.kubeconfig import find_kubeconfig
-from cluster.key import Key
 from cluster.resources import NODES, PODS
 from controller.metrics import Metrics
+from drain.objects.key import Key
 from tests.patience import PATIENCE
 
 

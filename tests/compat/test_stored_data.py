@@ -36,7 +36,6 @@ from cli.crd import definitions
 from cli.drain import client
 from cluster.admission.lookups import LookupClient
 from cluster.installation.upstream import UpstreamState
-from cluster.key import Key
 from cluster.leases.controller_lease import RATE_LIMITS_ANNOTATION, annotation
 from cluster.resources import CONFIG_MAPS
 from controller.add_ons.gate_requests.planning import (
@@ -54,6 +53,7 @@ from drain.hold.limits import decide_wait
 from drain.hold.phases import HoldInputs, decide_hold
 from drain.hold.pod_view import waiting_pod
 from drain.hold.requests import first_hold
+from drain.objects.key import Key
 from rules.model.api import Eviction, EvictionRequest
 from rules.model.decode import KIND_SCHEMAS, decode_model, decode_object
 from rules.model.hold_record import HOLD_KIND, Clocks, EvictionHold

@@ -5,10 +5,10 @@ from unittest.mock import AsyncMock
 
 import pytest
 
-from cluster.key import Key
 from cluster.resources import AUTOSCALERS, CONFIG_MAPS, PODS
 from controller.add_ons.surge.field_owners import FieldOwner, field_owners
 from controller.add_ons.surge.store import SurgeStore
+from drain.objects.key import Key
 from rules.policy.conditions.annotations import DO_NOT_DISRUPT, KARPENTER_MARK
 from tests.compat import RELEASES
 from tests.compat.recorded_objects import stored

@@ -54,9 +54,9 @@ from datetime import timedelta
 
 import pytest
 
-from cluster.key import Key
 from controller.add_ons.surge.reconciler import SurgeSettings
 from controller.eviction.planning.writes import status_write
+from drain.objects.key import Key
 from rules.model.api import EvictionRequest
 from rules.model.decode import decode_model
 from rules.model.lifecycle.controller_failure import FAILURE_CONDITION, controller_failure

@@ -3,7 +3,6 @@
 from datetime import timedelta
 from typing import Final
 
-from cluster.key import Key
 from controller.eviction.planning.snapshot import Snapshot
 from controller.evictor.planning import (
     EvictionAttempts,
@@ -12,6 +11,7 @@ from controller.evictor.planning import (
     responder_status_write,
     status_admission_request,
 )
+from drain.objects.key import Key
 from rules.evaluate import evaluate
 from rules.model.api import EVICTOR, Intent, ResponderStatus
 from rules.model.decode import decode_model

@@ -15,13 +15,13 @@ from pathlib import Path
 from typing import Any, Final
 
 from cluster.connection.server_time import ServerTime
-from cluster.key import Key
 from cluster.resources import EVICTION_REQUESTS, EVICTIONS, PODS
 from cluster.responses.listing import ListQuery
 from controller.add_ons.coverage import CoverageSettings
 from controller.add_ons.node_health.reconciler import NodeHealthSettings
 from controller.app import Controller, Settings
 from controller.metrics import Metrics
+from drain.objects.key import Key
 from rules.model.api import API_VERSION, EVICTOR, RESPONDERS_ANNOTATION
 from tests.builders.served_objects import Document
 from tests.fakes.lists import FakeLists, Listed

@@ -19,7 +19,6 @@ from cluster import backoff
 from cluster.caches import informer
 from cluster.event import EventLevel
 from cluster.failures import ClusterFailure, NotFound
-from cluster.key import Key
 from cluster.leases.leader_election import ElectionTimings
 from controller.add_ons import policy_status as policies
 from controller.add_ons.gate_requests.planning import IDLE_TIMEOUT
@@ -27,6 +26,7 @@ from controller.app import Controller, Settings
 from controller.eviction.planning.extensions import PlanningOptions
 from controller.eviction.planning.writes import EVICTION_REQUESTS, EVICTIONS, Write
 from controller.metrics import Metrics
+from drain.objects.key import Key
 from rules.model.api import ResponderState
 from rules.model.lifecycle.states import CLOCK_SKEW, HEARTBEAT_DEADLINE
 from rules.text.times import format_time

@@ -8,13 +8,13 @@ import pytest
 
 from cluster.event import EventLevel
 from cluster.failures import Unreachable
-from cluster.key import Key
 from cluster.resources import CLUSTER_ROLES, EVICTION_REQUESTS
 from controller import app
 from controller.add_on_base import AddOn
 from controller.eviction.routing import WorkItem
 from controller.metrics import Metrics
 from controller.upstream.probe import MANAGER, NAME
+from drain.objects.key import Key
 from rules.text.times import format_time
 from tests.builders.served_objects import target_of
 from tests.fakes import virtual_time

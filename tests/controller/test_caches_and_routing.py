@@ -8,7 +8,6 @@ import pytest
 from msgspec.structs import replace
 
 from cluster.caches.store import Change, Entry, build_cache_entry
-from cluster.key import Key
 from controller.eviction.caches import (
     InformerCaches,
     read_eviction,
@@ -20,6 +19,7 @@ from controller.eviction.plan import EVICTOR, ReconcileKind, plan
 from controller.eviction.planning.deferral import INTERIM_DELAY, defer_interim_status
 from controller.eviction.planning.snapshot import Snapshot, TargetPod
 from controller.eviction.routing import ChangeRouter, WorkItem
+from drain.objects.key import Key
 from rules.model.api import EVICTOR as EVICTOR_NAME
 from rules.model.api import RESPONDERS_ANNOTATION
 from rules.model.decode import decode_model

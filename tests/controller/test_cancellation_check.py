@@ -7,12 +7,12 @@ import pytest
 
 from cluster.caches.store import build_cache_entry
 from cluster.failures import NotFound
-from cluster.key import Key
 from cluster.resources import EVICTION_REQUESTS, PODS
 from cluster.responses.listing import ListQuery
 from controller.eviction.caches import InformerCaches, request_cache_entry
 from controller.eviction.planning.assumptions import RequestIsInactive
 from controller.eviction.verification import AssumptionVerifier, StaleCacheError
+from drain.objects.key import Key
 from rules.model.api import PodReference
 from tests.builders.served_objects import NAMESPACE, pod, request, target_of
 from tests.e2e.api import Object

@@ -10,7 +10,6 @@ import pytest
 from cluster import clock
 from cluster.connection.server_time import ServerTime
 from cluster.failures import Rejected
-from cluster.key import Key
 from cluster.leases import leader_election as lease_module
 from cluster.leases.controller_lease import ControllerElector
 from cluster.leases.leader_election import ElectionTimings
@@ -21,6 +20,7 @@ from controller.eviction.planning.deferral import defer_interim_status
 from controller.eviction.routing import WorkItem
 from controller.evictor.planning import FIRST_BACKOFF, AttemptResult, EvictionAttempts
 from controller.work_queue import WorkQueue
+from drain.objects.key import Key
 from rules.model.api import EVICTOR
 from rules.text.times import format_time
 from tests.builders import served_objects

@@ -5,10 +5,10 @@ from typing import Final
 
 import pytest
 
-from cluster.key import Key
 from controller.eviction.plan import ReconcileKind
 from controller.eviction.planning.extensions import PlanningOptions
 from controller.evictor.planning import plan_evictor
+from drain.objects.key import Key
 from rules.model.api import EVICTOR
 from rules.model.lifecycle.request_metadata import GATE_REQUESTER, THEN_EVICT_CALL_ANNOTATION
 from rules.text.times import format_time

@@ -17,13 +17,13 @@ from cluster.caches.store import Change, Store
 from cluster.caches.watch_check import WatchOutdated, check_watch
 from cluster.client import Cluster as Client
 from cluster.connection.kubeconfig import find_kubeconfig
-from cluster.key import Key
 from cluster.resources import DISRUPTION_BUDGETS, EVICTIONS, NAMESPACES, PODS, Resource
 from cluster.responses import watch as watch_module
 from controller.add_ons.surge.responder import SdkEvictionClient
 from controller.app import AGENT
 from controller.eviction.caches import PodCacheEntry, read_pod
 from controller.metrics import Metrics
+from drain.objects.key import Key
 from rules.model.api import EVICTOR
 from rules.model.policies import SURGE_RESPONDER
 from tests.controller.program import (

@@ -6,10 +6,10 @@ from datetime import timedelta
 import pytest
 from msgspec.structs import replace
 
-from cluster.key import Key
 from controller.eviction.plan import ReconcileKind
 from controller.eviction.planning.deferral import defer_interim_status
 from controller.eviction.planning.extensions import PlanningOptions
+from drain.objects.key import Key
 from rules.model.api import RESPONDERS_ANNOTATION
 from rules.model.lifecycle.states import HEARTBEAT_DEADLINE
 from tests.builders.served_objects import NAMESPACE, target_of

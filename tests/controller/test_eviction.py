@@ -6,11 +6,11 @@ from typing import Any, Final
 
 import pytest
 
-from cluster.key import Key
 from controller.eviction.plan import ReconcileKind, plan
 from controller.eviction.planning.progression import SUSPENDED_TIMEOUT_RECHECK
 from controller.eviction.planning.snapshot import Snapshot
 from controller.eviction.planning.writes import Plan
+from drain.objects.key import Key
 from rules.model.api import EVICTOR, RESPONDERS_ANNOTATION
 from rules.model.decode import decode_model
 from rules.text.times import format_time

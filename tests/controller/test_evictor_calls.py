@@ -25,7 +25,6 @@ from cluster.failures import (
     Unauthenticated,
     Unreachable,
 )
-from cluster.key import Key
 from cluster.resources import EVICTION_REQUESTS, Resource
 from controller.eviction.caches import (
     InformerCaches,
@@ -38,6 +37,7 @@ from controller.eviction.plan import EVICTOR
 from controller.eviction.planning.conditions import parse_requested_deadline
 from controller.eviction.routing import ChangeRouter, WorkItem
 from controller.metrics import Metrics
+from drain.objects.key import Key
 from rules.model.api import EVICTOR as EVICTOR_NAME
 from rules.model.api import Condition
 from rules.model.lifecycle.request_metadata import (

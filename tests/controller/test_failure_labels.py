@@ -6,12 +6,12 @@ import pytest
 
 from certs.agent import failure_label
 from cluster import failures
-from cluster.key import Key
 from controller.eviction.loop import WorkerLoop
 from controller.eviction.routing import WorkItem
 from controller.eviction.verification import StaleCacheError
 from controller.metrics import Metrics
 from controller.work_queue import WorkQueue
+from drain.objects.key import Key
 from tests.builders.controller_parts import ignore
 
 

@@ -16,11 +16,11 @@ from cluster.failures import (
     TooManyRequestsCause,
     Unreachable,
 )
-from cluster.key import Key
 from controller import failure_reports
 from controller.eviction.caches import InformerCaches, read_pod, request_cache_entry
 from controller.eviction.routing import WorkItem
 from controller.failure_reports import FailureReporter
+from drain.objects.key import Key
 from rules.model.api import PodReference
 from rules.model.lifecycle.controller_failure import controller_failure
 from tests.builders import served_objects

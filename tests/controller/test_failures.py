@@ -26,7 +26,6 @@ from cluster.failures import (
     Unreachable,
     WatchStalled,
 )
-from cluster.key import Key
 from cluster.resources import EVICTIONS, PODS
 from cluster.responses.decoding import RequestAttributes, failure_from_status
 from cluster.responses.listing import ListQuery
@@ -41,6 +40,7 @@ from controller.eviction.routing import WorkItem
 from controller.eviction.verification import StaleCacheError
 from controller.metrics import Metrics
 from controller.work_queue import WorkQueue
+from drain.objects.key import Key
 from rules.model.decode import DecodeError, decode
 from tests.builders.controller_parts import ignore
 from tests.fakes.lists import FakeLists, Listed

@@ -6,8 +6,8 @@ import pytest
 
 from cluster.caches.store import Store
 from cluster.failures import NotFound
-from cluster.key import Key
 from controller.holds.pod_cache import HeldPodCache
+from drain.objects.key import Key
 
 KEY, UID = Key("shop", "web"), "uid-1"
 

@@ -9,7 +9,6 @@ import pytest
 
 from cluster.connection.server_time import ServerTime
 from cluster.failures import ClusterFailure, Conflict, NotFound, Unreachable
-from cluster.key import Key
 from cluster.leases import leader_election as lease_module
 from cluster.leases.controller_lease import (
     PAUSED,
@@ -26,6 +25,7 @@ from cluster.leases.leader_election import (
     format_micro_time,
     observe_lease,
 )
+from drain.objects.key import Key
 from tests.fakes.virtual_time import patch_sleep
 from tests.patience import PATIENCE
 

@@ -5,9 +5,9 @@ import random
 
 import pytest
 
-from cluster.key import Key
 from cluster.leases.controller_lease import ControllerElector, read_pause_state
 from cluster.leases.leader_election import ElectionTimings
+from drain.objects.key import Key
 from tests.fakes import virtual_time
 from tests.fakes.api_server import Link, World
 

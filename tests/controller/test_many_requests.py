@@ -9,7 +9,6 @@ import msgspec
 
 from cli.plan.index import DumpIndex
 from cluster.caches.store import Change, build_cache_entry
-from cluster.key import Key
 from controller.eviction.caches import (
     MAX_REQUESTS,
     InformerCaches,
@@ -29,6 +28,7 @@ from controller.eviction.planning.snapshot import Snapshot
 from controller.eviction.routing import ChangeRouter, WorkItem
 from controller.metrics import Metrics
 from controller.work_queue import WorkQueue
+from drain.objects.key import Key
 from rules.model import api
 from rules.model.lifecycle.request_metadata import DEADLINE_ANNOTATION
 from rules.text.times import format_time

@@ -11,7 +11,6 @@ from prometheus_client import CollectorRegistry
 from cluster.caches.store import build_cache_entry
 from cluster.connection.transport import NO_ANSWER
 from cluster.failures import Forbidden
-from cluster.key import Key
 from controller.eviction.caches import (
     InformerCaches,
     eviction_cache_entry,
@@ -27,6 +26,7 @@ from controller.eviction.routing import WorkItem as RoutedItem
 from controller.metrics import Metrics
 from controller.state_metrics import MAX_OLDEST, StateCollector
 from controller.work_queue import WorkQueue
+from drain.objects.key import Key
 from rules.model.api import EVICTOR, Eviction
 from rules.model.hold_record import Clocks, EvictionHold, HoldStatus
 from rules.model.policies import WAIT_RESPONDER

@@ -6,11 +6,11 @@ import pytest
 
 from cluster.caches.store import build_cache_entry
 from cluster.failures import NotFound, ServerFailure
-from cluster.key import Key
 from cluster.resources import PODS
 from controller.eviction.caches import InformerCaches, read_pod
 from controller.eviction.planning.assumptions import PodIsGone
 from controller.eviction.verification import AssumptionVerifier, StaleCacheError
+from drain.objects.key import Key
 from rules.model.api import PodReference
 from tests.builders.served_objects import NAMESPACE, Document, pod, uid
 from tests.cases import change

@@ -7,12 +7,12 @@ import pytest
 
 from cluster.caches.store import Store, build_cache_entry
 from cluster.failures import NotFound, ServerFailure
-from cluster.key import Key
 from controller.eviction.caches import read_pod
 from controller.eviction.routing import WorkItem
 from controller.prompts import prompter as module
 from controller.prompts.advice import advice_for_new_replica_set
 from controller.prompts.prompter import Prompts
+from drain.objects.key import Key
 from rules.model.api import OwnerReference
 from rules.model.hold_record import Phase
 from tests.wait.parts import NEVER_GRANTED, WEB, Clock, Objects, pod_document, record

@@ -5,12 +5,12 @@ from typing import Any
 
 import pytest
 
-from cluster.key import Key
 from controller.eviction.plan import ReconcileKind, plan
 from controller.eviction.planning.metadata import with_labels_and_owners
 from controller.eviction.planning.requesters import planned_requesters
 from controller.eviction.planning.snapshot import Snapshot
 from controller.eviction.planning.writes import Plan
+from drain.objects.key import Key
 from rules.model.api import (
     EVICTOR,
     MAX_REQUESTERS,

@@ -6,7 +6,6 @@ from typing import Any, Final
 import pytest
 from msgspec.structs import replace
 
-from cluster.key import Key
 from controller.eviction.plan import ReconcileKind, plan
 from controller.eviction.planning.extensions import (
     PlanningOptions,
@@ -15,6 +14,7 @@ from controller.eviction.planning.extensions import (
     check_ttl,
 )
 from controller.eviction.planning.snapshot import Snapshot
+from drain.objects.key import Key
 from rules.model.decode import decode_model
 from rules.text.times import format_time
 from tests.builders import served_objects

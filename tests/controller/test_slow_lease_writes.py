@@ -16,9 +16,9 @@ from usher_responder._election import LeaseElection, LeaseLostError
 
 from cluster.connection.server_time import ServerTime
 from cluster.failures import Conflict, Unreachable
-from cluster.key import Key
 from cluster.leases.controller_lease import PAUSED, ControllerElector, with_annotation
 from cluster.leases.leader_election import ElectionTimings
+from drain.objects.key import Key
 from tests.fakes import virtual_time
 
 EPOCH = datetime(2026, 7, 1, tzinfo=UTC)

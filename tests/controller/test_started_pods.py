@@ -6,7 +6,6 @@ from typing import Any, Final
 import pytest
 
 from cluster.caches.store import build_cache_entry
-from cluster.key import Key
 from controller.eviction.caches import (
     InformerCaches,
     decode_pdb,
@@ -15,6 +14,7 @@ from controller.eviction.caches import (
     read_pod,
 )
 from controller.evictor.started_pods import reason_to_defer
+from drain.objects.key import Key
 from rules.model.api import EVICTOR, Eviction
 from tests.builders.served_objects import NAMESPACE, eviction, pod, target_of
 from tests.cases import NOW, change

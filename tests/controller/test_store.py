@@ -12,7 +12,7 @@ from cluster.caches.store import (
     build_cache_entry,
     parse_resource_version,
 )
-from cluster.key import Key
+from drain.objects.key import Key
 
 KEY = Key("n", "a")
 

@@ -10,7 +10,6 @@ from structlog.testing import capture_logs
 
 from cluster.connection.server_time import ServerTime
 from cluster.failures import NotFound, Unreachable
-from cluster.key import Key
 from cluster.resources import DISRUPTION_BUDGETS, LEASES, PODS, POLICIES
 from cluster.responses.watch import WatchEvent
 from controller import app
@@ -18,6 +17,7 @@ from controller.add_on_base import AddOn
 from controller.eviction.pod_labels import MAX_LABELS
 from controller.eviction.routing import WorkItem
 from controller.metrics import Metrics
+from drain.objects.key import Key
 from tests.fakes import virtual_time
 from tests.fakes.lists import FakeLists, Listed
 from tests.fakes.steady_connection import SteadyConnection

@@ -9,7 +9,6 @@ from structlog.testing import capture_logs
 
 from cluster.connection.server_time import ServerTime
 from cluster.failures import ClusterFailure, Conflict, NotFound, Rejected
-from cluster.key import Key
 from controller.eviction.planning.writes import (
     EVICTION_REQUESTS,
     EVICTIONS,
@@ -19,6 +18,7 @@ from controller.eviction.planning.writes import (
 from controller.eviction.verification import CacheUpdater
 from controller.eviction.writer import InvalidWriteError, Writer
 from controller.metrics import Metrics
+from drain.objects.key import Key
 from rules.model.api import EVICTOR, Eviction, EvictionRequest
 from rules.model.decode import decode_model
 from rules.model.request import Operation, Request

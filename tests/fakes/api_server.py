@@ -30,12 +30,12 @@ from cluster.failures import (
     Unreachable,
     WatchStalled,
 )
-from cluster.key import Key
 from cluster.leases.controller_lease import PAUSED
 from cluster.resources import LEASES, Resource
 from cluster.responses.listing import ListQuery
 from controller.eviction.ownership import EVICTOR_MANAGER
 from controller.eviction.planning.writes import EVICTION_REQUESTS, EVICTIONS, Write
+from drain.objects.key import Key
 from tests.builders.served_objects import NAMESPACE, Document
 from tests.fakes.api_store import START, Store
 from tests.fakes.lists import FakeLists, Listed

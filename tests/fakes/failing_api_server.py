@@ -7,11 +7,11 @@ from typing import Any
 
 from cluster.connection.server_time import ServerTime
 from cluster.failures import ClusterFailure, Conflict, NotFound
-from cluster.key import Key
 from cluster.resources import PODS as PODS_RESOURCE
 from cluster.resources import Resource
 from cluster.responses.listing import ListQuery
 from controller.eviction.planning.writes import Write
+from drain.objects.key import Key
 from rules.model.api import EVICTOR
 from tests.builders.served_objects import Document
 from tests.fakes.api_store import Store

@@ -15,7 +15,6 @@ from cluster.admission.lookups import LookupClient
 from cluster.client import WatchEvent
 from cluster.drain.hold.store import HOLDS
 from cluster.failures import ClusterFailure, Conflict, Forbidden, NotFound, Rejected, Unreachable
-from cluster.key import Key
 from cluster.resources import (
     DISRUPTION_BUDGETS,
     EVICTION_REQUESTS,
@@ -25,6 +24,7 @@ from cluster.resources import (
     Resource,
 )
 from cluster.responses.listing import ListQuery
+from drain.objects.key import Key
 from rules.model.api import RESPONDERS_ANNOTATION
 from rules.model.lifecycle.request_metadata import GATE_LABEL, QUEUE_ANNOTATIONS
 from tests.builders.reviews import NOW, POD_UID, Json, eviction, review

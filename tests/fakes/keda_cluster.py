@@ -1,9 +1,9 @@
 """Surge's in-memory cluster, with KEDA, its HPA and field managers."""
 
 from cluster.failures import Conflict
-from cluster.key import Key
 from cluster.resources import AUTOSCALERS, DEPLOYMENTS
 from controller.add_ons.surge.keda import SCALED_OBJECTS
+from drain.objects.key import Key
 from tests.fakes.programs import keda
 from tests.fakes.surge_cluster import NAMESPACE, World
 

@@ -3,11 +3,11 @@
 from datetime import datetime
 from typing import Final, NamedTuple
 
-from cluster.key import Key
 from controller.eviction.plan import ReconcileKind, plan
 from controller.eviction.planning.admission import to_admission_request
 from controller.eviction.planning.snapshot import Snapshot
 from controller.eviction.planning.writes import EVICTIONS, Plan
+from drain.objects.key import Key
 from rules.evaluate import ADMITTED
 from rules.model.api import ApiType, Eviction
 from rules.model.decode import decode_model

@@ -18,7 +18,6 @@ import pytest
 from cluster import clock
 from cluster.caches.store import Change, Entry, build_cache_entry
 from cluster.failures import ClusterFailure, NotFound
-from cluster.key import Key
 from cluster.resources import Resource
 from controller.add_ons.node_health import rate_limiter
 from controller.add_ons.node_health import reconciler as node_reconciler
@@ -33,6 +32,7 @@ from controller.eviction.routing import WorkItem
 from controller.eviction.writer import NotLeadingError, Writer
 from controller.metrics import Metrics
 from controller.work_queue import FIRST_BACKOFF
+from drain.objects.key import Key
 from rules.text.times import format_time
 from tests.builders.node_health import AT_ONCE, SECOND, START, A, B
 from tests.builders.served_objects import Document, uid

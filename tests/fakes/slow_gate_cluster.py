@@ -9,8 +9,8 @@ from types import SimpleNamespace
 import pytest
 
 from cluster.admission.lookups import LookupClient
-from cluster.key import Key
 from cluster.resources import NODES, PODS, POLICIES
+from drain.objects.key import Key
 from rules.evaluate import EnforcementPolicy
 from rules.model.api import RESPONDERS_ANNOTATION
 from tests.builders.reviews import NOW, review

@@ -8,9 +8,9 @@ from types import SimpleNamespace
 
 from cluster.admission.lookups import LookupClient
 from cluster.failures import Conflict
-from cluster.key import Key
 from cluster.resources import EVENTS, LEASES
 from cluster.responses.listing import ListQuery
+from drain.objects.key import Key
 from rules.evaluate import EnforcementPolicy
 from rules.text.times import format_time
 from tests.builders import served_objects

@@ -10,7 +10,6 @@ from unittest.mock import Mock
 
 from cluster.client import Document
 from cluster.failures import ClusterFailure, Conflict, NotFound
-from cluster.key import Key
 from cluster.resources import (
     CLUSTER_POLICIES,
     CONFIG_MAPS,
@@ -28,6 +27,7 @@ from controller.add_ons.surge.reconciler import SurgeReconciler, SurgeSettings
 from controller.eviction.caches import decode_pdb
 from controller.eviction.routing import WorkItem
 from controller.prompts.prompter import Prompts
+from drain.objects.key import Key
 from tests.builders.controller_parts import add_on_context
 from tests.fakes.lists import FakeLists, Listed
 from tests.fakes.steady_connection import SteadyConnection

@@ -8,8 +8,8 @@ from functools import partial
 
 import pytest
 
-from cluster.key import Key
 from controller.prompts.advice import advice_for_denial, advice_for_new_replica_set
+from drain.objects.key import Key
 from rules.model.policies import SURGE_RESPONDER
 from tests.cli.check.bed import installed, without_usher
 from tests.cli.check.pools import Pool

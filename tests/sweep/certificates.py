@@ -13,8 +13,8 @@ from certs.renewal import Lifetimes
 from certs.store import SecretStore
 from certs.watches import Watches
 from cluster.installation.registration.client import RegistrationClient
-from cluster.key import Key
 from cluster.resources import MUTATING_CONFIGURATIONS, VALIDATING_CONFIGURATIONS
+from drain.objects.key import Key
 from tests.fakes.hold_cluster import instant
 from tests.sweep.users import CERTS
 

@@ -17,7 +17,7 @@ from cli.certs.location import StoreLocation
 from cluster.client import Cluster
 from cluster.installation.registration.client import RegistrationClient
 from cluster.installation.registration.webhooks import KINDS
-from cluster.key import Key
+from drain.objects.key import Key
 from tests.builders.served_objects import NAMESPACE
 from tests.fakes import virtual_time
 from tests.fakes.hold_cluster import BEGIN

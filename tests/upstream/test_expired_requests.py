@@ -7,12 +7,12 @@ import pytest
 from msgspec import structs
 
 from cli.forecast.report.building import build_report
-from cluster.key import Key
 from controller.add_ons.gate_requests.planning import IDLE_TIMEOUT, plan_gate_request
 from controller.add_ons.node_health.planning.plan import REQUESTER, request_name
 from controller.eviction.planning.expired_requests import time_until_withdrawal
 from controller.eviction.planning.extensions import PlanningOptions
 from controller.eviction.planning.restoration import plan_restoration
+from drain.objects.key import Key
 from rules.model.api import API_VERSION, EvictionRequest
 from rules.model.decode import decode_model
 from rules.model.lifecycle.request_metadata import (

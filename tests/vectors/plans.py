@@ -10,10 +10,10 @@ from collections.abc import Iterator
 from pathlib import Path
 from typing import Any, Final
 
-from cluster.key import Key
 from controller.eviction.plan import ReconcileKind, plan
 from controller.eviction.planning.snapshot import Snapshot
 from controller.eviction.planning.writes import Plan, Write
+from drain.objects.key import Key
 from rules.model.decode import decode_model, load
 from rules.text.times import parse_time
 

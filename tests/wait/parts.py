@@ -4,8 +4,8 @@ from types import SimpleNamespace
 
 from cluster.caches.store import build_cache_entry
 from cluster.failures import Forbidden, NotFound
-from cluster.key import Key
 from controller.eviction.caches import read_pod
+from drain.objects.key import Key
 from rules.model.api import PodReference
 from rules.model.hold_record import Phase, WorkloadStatus, new_hold
 

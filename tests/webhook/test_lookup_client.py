@@ -6,8 +6,8 @@ import pytest
 
 from cluster.admission.lookups import LookupClient
 from cluster.failures import Forbidden, NotFound, ServerFailure
-from cluster.key import Key
 from cluster.resources import CLUSTER_POLICIES, NAMESPACES, PODS, POLICIES
+from drain.objects.key import Key
 from rules.model.api import MIRROR_ANNOTATION
 from rules.model.facts import (
     LivePod,

@@ -5,7 +5,7 @@ from typing import Any, Final
 
 from cli.connection.leadership import read_leader_status
 from cli.status.overview import Overview, PartialPod, PodSummary, pod_evictions, summarize_pod
-from cluster.key import Key
+from drain.objects.key import Key
 from rules.model.api import EVICTOR, Eviction, EvictionRequest
 from rules.model.decode import decode_model
 from rules.model.lifecycle.request_metadata import (

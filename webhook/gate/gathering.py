@@ -26,13 +26,13 @@ from cluster.client import Cluster
 from cluster.drain.hold.nodes import NodeReader
 from cluster.drain.hold.pdbs import read_pdb_problem
 from cluster.failures import ClusterFailure
-from cluster.key import Key
 from drain.disruption.workload_protection import SURGE
 from drain.hold.clock import reset_clocks
 from drain.hold.node import NodeState
 from drain.hold.phases import HoldInputs, decide_hold, rests_on_pdb
 from drain.hold.pod_view import is_at_work, waiting_pod
 from drain.hold.responders import has_disruption_started, has_surge_ended
+from drain.objects.key import Key
 from drain.objects.tolerations import Toleration
 from rules.model.api import PodReference
 from rules.model.decode import DecodeError

@@ -10,13 +10,13 @@ from typing import Final
 from cluster.backoff import backoff_delays
 from cluster.client import Cluster, Document
 from cluster.failures import ClusterFailure, Forbidden, NotFound
-from cluster.key import Key
 from cluster.leases.controller_lease import read_pause_state
 from cluster.leases.memory import LeaseMemory
 from cluster.leases.times import renew_time
 from cluster.reads import get_or_none
 from cluster.resources import LEASES
 from cluster.responses.missing_permissions import is_permission_missing
+from drain.objects.key import Key
 from webhook.gate.call_reads import CallReads
 
 _RECREATION_SECONDS: Final = 30.0

@@ -8,9 +8,9 @@ from cachetools import TTLCache
 
 from cluster.client import Cluster
 from cluster.installation.registration.webhooks import POD_WEBHOOK, Webhook, WebhookConfiguration
-from cluster.key import Key
 from cluster.reads import get_or_none, if_permitted
 from cluster.resources import VALIDATING_CONFIGURATIONS
+from drain.objects.key import Key
 from rules.model.decode import decode_model
 
 _CACHE_SECONDS: Final = 10.0

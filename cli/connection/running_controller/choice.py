@@ -12,8 +12,8 @@ from cli.connection.leadership import Leadership, read_leader_status
 from cli.terminal.exits import InputError
 from cluster.client import Document
 from cluster.failures import ClusterFailure
-from cluster.key import Key
 from cluster.leases.controller_lease import PAUSED, PAUSED_TIME
+from drain.objects.key import Key
 from rules.text.times import ZERO
 
 _DEFAULT_NAME: Final = "usher-controller"

@@ -5,9 +5,9 @@ from collections import defaultdict
 from typing import Final
 
 from cluster.client import Cluster
-from cluster.key import Key
 from cluster.reads import get_or_none
 from cluster.resources import LEASES
+from drain.objects.key import Key
 
 PATIENCE_SECONDS: Final = 90
 """Enough for a controller to start, and to wait out the Lease of one that was killed."""

@@ -20,12 +20,12 @@ from cluster.failures import (
     ServerFailure,
     Unreachable,
 )
-from cluster.key import Key
 from cluster.leases.controller_lease import PAUSED, PAUSED_TIME, Pause
 from cluster.own_objects import RUNBOOK
 from cluster.resources import LEASES
 from cluster.responses.denials import is_from_other_rule
 from cluster.responses.missing_permissions import retry_until_decided
+from drain.objects.key import Key
 from rules.text.texts import printable
 from rules.text.times import format_time
 

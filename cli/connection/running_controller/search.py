@@ -11,10 +11,10 @@ from cli.connection.running_controller.choice import (
 )
 from cluster.client import Cluster, Document
 from cluster.failures import ClusterFailure, Forbidden
-from cluster.key import Key
 from cluster.reads import get_or_none, if_permitted
 from cluster.resources import LEASES, VALIDATING_CONFIGURATIONS
 from cluster.responses.listing import as_document
+from drain.objects.key import Key
 from rules.text.texts import printable
 
 _NOT_OF_NODES: Final = "metadata.namespace!=kube-node-lease"

@@ -14,7 +14,7 @@ from cli.forecast.prediction.webhooks import covers_pod, required_pod_webhooks, 
 from cli.forecast.preflight.denials import UNKNOWN_SETTINGS
 from cli.forecast.scheduling.replacements import Shortage
 from cli.forecast.state import ClusterState
-from cluster.key import Key
+from drain.objects.key import Key
 from drain.objects.pod import Pod
 
 _REPORT: Final = "This report"

@@ -19,7 +19,7 @@ from cli.forecast.preflight.predicted_protection import (
     keeps_available,
     predict_protection,
 )
-from cluster.key import Key
+from drain.objects.key import Key
 from rules.model.hold_record import Protection
 from rules.text.times import format_duration
 

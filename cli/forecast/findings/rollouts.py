@@ -12,8 +12,8 @@ from cli.forecast.prediction.forecast import Forecast
 from cli.forecast.prediction.pods import subject_of
 from cli.forecast.preflight.predicted_protection import keeps_available
 from cli.forecast.preflight.waits import selecting_policies
-from cluster.key import Key
 from drain.disruption.workload_protection import EVICTION_TIME, replaces_early
+from drain.objects.key import Key
 from drain.objects.pod import Pod
 
 FINDINGS: Final = Findings()

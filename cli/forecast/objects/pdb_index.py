@@ -2,9 +2,9 @@
 
 from collections.abc import Iterable
 
-from cluster.key import Key
 from drain.disruption.pdbs import pdb_selects_pod
 from drain.disruption.selector_index import SelectorIndex
+from drain.objects.key import Key
 from drain.objects.pdb import Pdb
 from drain.objects.pod import PodForPdbCheck
 

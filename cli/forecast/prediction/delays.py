@@ -15,7 +15,7 @@ from cli.forecast.preflight.predicted_protection import (
     predict_protection,
 )
 from cli.forecast.state import ClusterState
-from cluster.key import Key
+from drain.objects.key import Key
 from rules.model.hold_record import Protection
 
 

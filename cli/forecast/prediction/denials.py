@@ -7,8 +7,8 @@ from cli.forecast.objects.pdb_index import pdb_key
 from cli.forecast.prediction.outcome import Outcome, worst_outcome
 from cli.forecast.prediction.pods import PodForecast
 from cli.forecast.preflight.check import PreflightContext
-from cluster.key import Key
 from drain.disruption.pdb_outlook import is_healthy
+from drain.objects.key import Key
 
 
 def with_spent_pdbs(

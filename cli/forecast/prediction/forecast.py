@@ -33,9 +33,9 @@ from cli.forecast.preflight.order import with_last_places
 from cli.forecast.preflight.results import check_pod
 from cli.forecast.state import ClusterState
 from cluster.installation.registration.webhooks import GATE_WEBHOOKS
-from cluster.key import Key
 from drain.disruption.selector_index import SelectorIndex
 from drain.disruption.surge import SurgeFacts, SurgeObstacle, find_surge_obstacle
+from drain.objects.key import Key
 from drain.objects.pod import Pod
 from rules.model.policies import SURGE_LABEL
 

@@ -13,7 +13,7 @@ from cli.forecast.objects.quotas import ResourceQuota
 from cli.forecast.prediction.outcome import Outcome, worst_outcome
 from cli.forecast.prediction.pods import PodForecast
 from cli.forecast.state import ClusterState
-from cluster.key import Key
+from drain.objects.key import Key
 
 EVICTION_COUNTS: Final = (REQUEST_COUNT, "count/evictions.lifecycle.k8s.io")
 

@@ -9,9 +9,9 @@ from cli.forecast.prediction.outcome import Outcome
 from cli.forecast.prediction.pods import PodForecast, is_kept_by_pdb
 from cli.forecast.preflight.predicted_protection import keeps_available, predict_protection
 from cli.forecast.preflight.workloads import can_add_replica, is_single_stateful_set
-from cluster.key import Key
 from drain.disruption.surge import ObstacleReason
 from drain.disruption.workload_protection import can_surge, opts_out_of_surge
+from drain.objects.key import Key
 from rules.model.hold_record import Protection
 
 _LACKS_ROOM: Final = (ObstacleReason.QUOTA, ObstacleReason.PLACEMENT)

@@ -11,9 +11,9 @@ from typing import Final
 
 from cli.forecast.prediction.strandings import Stranding
 from cli.forecast.state import ClusterState
-from cluster.key import Key
 from cluster.resources import Resource
 from drain.disruption.workload_protection import is_service
+from drain.objects.key import Key
 from drain.objects.pod import Pod
 from rules.model.api import ApiType, ObjectMeta
 

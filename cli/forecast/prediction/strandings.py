@@ -19,11 +19,11 @@ from cli.forecast.scheduling.placement import Placement
 from cli.forecast.scheduling.pools import ZONE_LABEL, Pool, upgrade_pool
 from cli.forecast.scheduling.replacements import Drain, Shortage
 from cli.forecast.state import ClusterState
-from cluster.key import Key
 from drain.disruption.pdb_outlook import is_healthy
 from drain.disruption.pdbs import allows_unhealthy_eviction, pdbs_for_pod
 from drain.disruption.selector_index import SelectorIndex
 from drain.disruption.workload_protection import can_surge
+from drain.objects.key import Key
 from drain.objects.node import Node
 from drain.objects.pdb import Pdb, PdbStatus
 from drain.objects.pod import Pod

@@ -10,8 +10,8 @@ from cli.forecast.prediction.strandings import Stranding
 from cli.forecast.preflight.operators import known_operator
 from cli.forecast.scheduling.replacements import Shortage
 from cli.forecast.state import ClusterState
-from cluster.key import Key
 from drain.disruption.pdb_outlook import is_healthy
+from drain.objects.key import Key
 from drain.objects.pod import Pod
 
 

@@ -8,8 +8,8 @@ from cli.forecast.preflight.operators import known_operator
 from cli.forecast.preflight.results import PreflightResult
 from cli.forecast.preflight.spent_pdb import is_always_closed
 from cli.forecast.state import ClusterState
-from cluster.key import Key
 from drain.disruption.pdbs import find_pdb_denial, pdbs_for_pod
+from drain.objects.key import Key
 from drain.objects.pod import Pod
 from rules.model.policies import SURGE_RESPONDER
 

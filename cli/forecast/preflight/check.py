@@ -7,10 +7,10 @@ from enum import StrEnum
 from typing import NamedTuple
 
 from cli.connection.controller_settings import ControllerSettings
-from cluster.key import Key
 from drain.disruption.pdbs import pdbs_for_pod
 from drain.disruption.surge import SurgeFacts
 from drain.hold.node import NodeState
+from drain.objects.key import Key
 from drain.objects.pdb import Pdb
 from drain.objects.pod import Pod
 from rules.model.hold_record import EvictionHold

@@ -10,9 +10,9 @@ from cli.forecast.objects.pdb_index import pdb_index, pdb_key, selecting_pdbs
 from cli.forecast.preflight.check import PreflightContext
 from cli.forecast.preflight.predicted_protection import with_tied_pods, with_workload_sizes
 from cli.forecast.preflight.workloads import WorkloadObjects, with_workloads
-from cluster.key import Key
 from drain.disruption.pdb_outlook import is_healthy, is_primary, recount
 from drain.hold.responders import may_disrupt
+from drain.objects.key import Key
 from drain.objects.pdb import Pdb
 from drain.objects.pod import Pod
 

@@ -9,8 +9,8 @@ import msgspec
 from cli.forecast.preflight.check import DeniedReplacement, PreflightContext
 from cli.forecast.preflight.templates import Replacement, Templates
 from cluster.installation.registration.webhooks import ADMISSION_SETTINGS, Webhook
-from cluster.key import Key
 from drain.disruption.selector_index import SelectorIndex
+from drain.objects.key import Key
 from drain.objects.pod import Pod
 from rules.admission.prediction import STRICTEST, NewPod, PodDenial, predict_denial
 from rules.admission.responders import responders_of

@@ -14,8 +14,8 @@ from cli.forecast.preflight.predicted_protection import (
 from cli.forecast.preflight.results import PreflightFinding, PreflightResult
 from cli.forecast.preflight.upstream import why_request_skips_wait
 from cli.forecast.preflight.waits import PodWait, selecting_policies
-from cluster.key import Key
 from drain.hold.order import HeldNeighbor, awaited_neighbors, extends_wait
+from drain.objects.key import Key
 from rules.model.hold_record import Protection
 from rules.model.policies import WAIT_RESPONDER
 from rules.text.times import ZERO, format_duration

@@ -7,7 +7,6 @@ from typing import Final
 
 from cli.forecast.objects.storage import PersistentVolume
 from cli.forecast.preflight.check import PreflightContext
-from cluster.key import Key
 from drain.disruption.ties import is_tied
 from drain.disruption.workload_protection import (
     choose_protection,
@@ -21,6 +20,7 @@ from drain.disruption.workload_protection import (
 from drain.hold.conditions import policy_waits
 from drain.hold.pod_view import observe_pod
 from drain.hold.unready import may_be_unready_from_drain
+from drain.objects.key import Key
 from drain.objects.pdb import Pdb
 from drain.objects.pod import Pod
 from drain.sizes import Sizes, compute_sizes

@@ -10,12 +10,12 @@ from cli.connection.unreadable import report_unreadable
 from cli.forecast.state import ClusterState
 from cluster.client import Cluster
 from cluster.failures import Forbidden
-from cluster.key import Key
 from cluster.reads import get_or_none, if_permitted
 from cluster.resources import AUTOSCALERS, CLUSTER_ROLES, CONFIG_MAPS, DEPLOYMENTS, Resource
 from controller.add_ons.surge.deployments import ScaleTarget
 from controller.add_ons.surge.ownership import entries_owning
 from controller.eviction.ownership import MANAGER
+from drain.objects.key import Key
 from rules.model.api import ApiType
 
 _LEASE_SUFFIX: Final = "-controller"

@@ -20,10 +20,10 @@ from cluster.client import Cluster
 from cluster.drain.hold.store import HOLDS
 from cluster.failures import Forbidden, NotFound
 from cluster.installation.registration.client import SERVICES
-from cluster.key import Key
 from cluster.reads import if_permitted
 from cluster.resources import NODES, Resource
 from drain.hold.node import node_state
+from drain.objects.key import Key
 from drain.objects.node import Node
 from drain.objects.workload import Workload
 from rules.model.api import ApiType

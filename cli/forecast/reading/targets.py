@@ -11,10 +11,10 @@ from cli.connection.unreadable import report_unreadable
 from cli.terminal.exits import InputError
 from cluster.client import Cluster, Document
 from cluster.failures import Rejected
-from cluster.key import Key
 from cluster.reads import get_or_none
 from cluster.resources import NODES, PODS, Resource
 from cluster.responses.listing import as_document
+from drain.objects.key import Key
 from drain.objects.pod import Pod
 from rules.text.texts import printable
 

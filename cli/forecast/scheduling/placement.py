@@ -32,7 +32,7 @@ from cli.forecast.scheduling.filters import (
 )
 from cli.forecast.scheduling.pools import NewNode, Pool, find_pools
 from cli.forecast.state import ClusterState
-from cluster.key import Key
+from drain.objects.key import Key
 from drain.objects.pod import Pod
 
 

@@ -11,10 +11,10 @@ from cachetools import TTLCache
 from cluster.caches.keyed_locks import KeyedLocks
 from cluster.client import Cluster, Document
 from cluster.failures import ClusterFailure, Forbidden, NotFound
-from cluster.key import Key
 from cluster.resources import NODES
 from cluster.responses.missing_permissions import is_refusal_final
 from drain.hold.node import DELETED_NODE, TOLERATE_ALL, NodeState, node_state
+from drain.objects.key import Key
 from drain.objects.node import Node, NodeDrainState
 from drain.objects.tolerations import Toleration
 from rules.model.decode import DecodeError, decode_model

@@ -28,11 +28,11 @@ from cluster.installation.registration.probe import (
     read_gate_answer,
 )
 from cluster.installation.registration.webhooks import Webhook
-from cluster.key import Key
 from cluster.reads import get_or_none
 from cluster.resources import NAMESPACES, POLICIES, Resource
 from cluster.responses.decoding import RequestAttributes
 from cluster.responses.listing import as_document
+from drain.objects.key import Key
 from rules.model.decode import decode_model
 from rules.model.policies import LabelSelector
 from rules.policy.selector_text import format_selector

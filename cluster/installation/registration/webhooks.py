@@ -6,8 +6,8 @@ from urllib.parse import urlsplit
 
 import msgspec
 
-from cluster.key import Key
 from cluster.resources import MUTATING_CONFIGURATIONS, VALIDATING_CONFIGURATIONS, Resource
+from drain.objects.key import Key
 from rules.model.api import ApiType, ObjectMeta
 from rules.model.policies import LabelSelector, selector_matches
 

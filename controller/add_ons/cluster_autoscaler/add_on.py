@@ -7,7 +7,6 @@ from typing import Final
 
 import structlog
 
-from cluster.key import Key
 from controller.add_on_base import AddOn, AddOnContext
 from controller.add_ons.cluster_autoscaler.nodes import NodeMarker, is_owned
 from controller.eviction.routing import WorkItem
@@ -23,6 +22,7 @@ from drain.hold.autoscaler import (
     record_pause,
 )
 from drain.hold.phases import HoldInputs
+from drain.objects.key import Key
 from drain.objects.node import Node
 from rules.model.hold_record import EvictionHold
 from rules.rule_parts.installation import Installation

@@ -5,7 +5,6 @@ from typing import Any, Final
 
 from msgspec import to_builtins
 
-from cluster.key import Key
 from cluster.reads import get_or_none
 from cluster.resources import NODES
 from controller.add_on_base import AddOnContext
@@ -14,6 +13,7 @@ from drain.hold.autoscaler import (
     SCALE_DOWN_DISABLED,
     is_set_by_others,
 )
+from drain.objects.key import Key
 from drain.objects.node import Node
 from drain.objects.tolerations import Taint
 from rules.model.decode import decode

@@ -3,12 +3,12 @@
 from typing import Final
 
 from cluster.event import Event, pod_reference
-from cluster.key import Key
 from controller.add_on_base import AddOn, AddOnContext
 from controller.eviction.routing import WorkItem
 from controller.reads.held_pods import read_pod
 from drain.hold.autoscaler import is_scale_down_denied, scale_down_remedy
 from drain.hold.phases import decide_hold
+from drain.objects.key import Key
 
 _WORK_ITEM_KIND: Final = "autoscaler-warning"
 

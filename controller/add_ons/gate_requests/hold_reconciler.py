@@ -9,7 +9,6 @@ from prometheus_client import Counter
 
 from cluster.event import pod_reference
 from cluster.failures import Conflict, NotFound
-from cluster.key import Key
 from cluster.resources import EVICTION_REQUESTS
 from controller.add_on_base import AddOnContext
 from controller.eviction.routing import WorkItem
@@ -19,6 +18,7 @@ from drain.hold.node import NodeState
 from drain.hold.phases import HoldInputs
 from drain.hold.requests import awaits_responders, has_old_hold, is_open
 from drain.hold.review import Observation, OpenRequests, may_have_missed_cordon, review_hold
+from drain.objects.key import Key
 from drain.objects.node import NodeDrainState
 from rules.model.api import TERMINAL_PHASES, EvictionRequest
 from rules.model.hold_record import EvictionHold, Phase

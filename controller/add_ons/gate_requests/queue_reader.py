@@ -13,7 +13,7 @@ from cachetools import TTLCache
 from cluster.caches.store import Entry, build_cache_entry
 from cluster.drain.hold.pdbs import read_pdbs
 from cluster.failures import ClusterFailure
-from cluster.key import Key, PodId
+from cluster.key import PodId
 from cluster.reads import get_or_none
 from cluster.resources import PODS
 from controller.add_on_base import AddOnContext
@@ -32,6 +32,7 @@ from drain.disruption.pdbs import pdbs_for_pod
 from drain.disruption.slots import EvictionCandidate
 from drain.hold.limits import NOT_HELD, WaitDecision
 from drain.hold.node import NodeState
+from drain.objects.key import Key
 from drain.objects.pdb import Pdb
 from rules.model.api import EvictionRequest
 from rules.model.decode import DecodeError

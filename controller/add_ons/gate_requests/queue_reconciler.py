@@ -12,7 +12,6 @@ import structlog
 from cluster.caches.store import Change
 from cluster.event import Event, pod_reference
 from cluster.failures import ClusterFailure, Conflict, NotFound
-from cluster.key import Key
 from cluster.resources import EVICTION_REQUESTS
 from controller.add_on_base import AddOnContext
 from controller.add_ons.gate_requests.queue_planning import (
@@ -30,6 +29,7 @@ from controller.eviction.pdbs import pdbs_in_namespace
 from controller.eviction.routing import WorkItem, target_uid
 from controller.workloads.pdb_inputs import PdbStatusCorrector
 from drain.hold.drain import WithdrawalCause
+from drain.objects.key import Key
 from drain.objects.pdb import Pdb
 from rules.model.api import EvictionRequest, PodReference
 from rules.model.decode import DecodeError

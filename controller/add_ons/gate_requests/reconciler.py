@@ -10,7 +10,6 @@ from prometheus_client import CollectorRegistry, Counter
 from cluster.caches.store import Change, Entry
 from cluster.drain.hold.events import HoldEvents
 from cluster.event import involved_objects
-from cluster.key import Key
 from cluster.process.metrics import MetricFactory
 from cluster.reads import get_or_none
 from cluster.resources import EVICTION_REQUESTS, PODS
@@ -25,6 +24,7 @@ from controller.eviction.routing import GATE_REQUEST, WorkItem, target_uid
 from controller.metrics import PREFIX
 from controller.workloads.pdb_inputs import cached_target_pod
 from drain.hold.drain import WithdrawalCause, describe_withdrawal
+from drain.objects.key import Key
 from drain.objects.node import NodeDrainState
 from rules.model.api import EvictionRequest, Intent, PodReference
 from rules.model.lifecycle.request_metadata import (

@@ -6,11 +6,11 @@ import structlog
 
 from cluster.client import Cluster
 from cluster.failures import ClusterFailure
-from cluster.key import Key
 from cluster.resources import DEPLOYMENTS
 from controller.workloads.claims import ClaimReader
 from drain.disruption.surge import SurgeFacts, find_opt_out, find_surge_obstacle
 from drain.disruption.workload_protection import opts_in_to_surge
+from drain.objects.key import Key
 from drain.objects.pod import Pod
 from drain.objects.workload import Workload
 from rules.model.decode import decode

@@ -13,7 +13,6 @@ from cluster.caches.store import Change
 from cluster.drain.hold.pdbs import read_pdbs
 from cluster.event import pod_reference
 from cluster.failures import ClusterFailure
-from cluster.key import Key
 from cluster.responses.missing_permissions import retry_until_decided
 from controller.add_on_base import AddOn, AddOnContext
 from controller.add_ons.keep_available.causes import Causes
@@ -67,6 +66,7 @@ from drain.hold.workload_answer import (
     record_answer,
     wants_turn,
 )
+from drain.objects.key import Key
 from drain.objects.pdb import Pdb
 from drain.objects.virtual_clusters import host_owner_of
 from drain.sizes import Sizes, compute_sizes, wants_several

@@ -4,7 +4,6 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 from typing import Final
 
-from cluster.key import Key
 from controller.add_ons.keep_available.owner_sizes import OwnerSizes
 from controller.add_ons.keep_available.unready import is_unready
 from controller.holds.checker import WaitChecker
@@ -12,6 +11,7 @@ from controller.prompts.advice import advice_for_new_replica_set
 from controller.prompts.prompter import Prompts
 from controller.workloads.index import WorkloadIndex
 from drain.disruption.workload_protection import replaces_early
+from drain.objects.key import Key
 from rules.model.hold_record import EvictionHold
 
 _MANY_WAITING_PODS: Final = 10

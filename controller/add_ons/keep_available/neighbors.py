@@ -7,12 +7,12 @@ from typing import Final
 
 from cachetools import TTLCache
 
-from cluster.key import Key
 from controller.add_on_base import AddOnContext
 from controller.add_ons.keep_available.ties import TiedPods
 from controller.reads.held_pods import read_pod
 from drain.hold.order import HeldNeighbor, held_neighbor
 from drain.hold.workload_answer import is_idle
+from drain.objects.key import Key
 from rules.model.hold_record import Phase
 
 _ARRIVAL_SECONDS: Final = 2.5

@@ -15,7 +15,6 @@ from typing import Final
 import structlog
 
 from cluster.failures import ClusterFailure
-from cluster.key import Key
 from cluster.responses.missing_permissions import (
     is_refusal_final,
     is_refusal_new,
@@ -26,6 +25,7 @@ from controller.add_ons.keep_available.unready import is_unready, unready_pods_t
 from controller.workloads.index import CachedPod, has_several_templates
 from controller.workloads.owners import Scale, has_scale, read_scale
 from drain.disruption.workload_protection import is_deployment
+from drain.objects.key import Key
 from drain.sizes import Sizes
 
 _POLL_SECONDS: Final = 40.0

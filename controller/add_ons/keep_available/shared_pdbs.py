@@ -3,10 +3,10 @@
 from collections import defaultdict
 from typing import NamedTuple
 
-from cluster.key import Key
 from cluster.resources import PODS
 from controller.add_on_base import AddOnContext
 from controller.eviction.caches import read_pod
+from drain.objects.key import Key
 from drain.objects.pdb import Pdb
 from rules.model.api import TERMINAL_PHASES
 from rules.policy.selector_text import format_selector

@@ -10,7 +10,6 @@ from cachetools import LRUCache
 from cluster.caches.store import Store
 from cluster.client import Cluster, Document
 from cluster.drain.hold.nodes import LABEL_SECONDS, NodeReader
-from cluster.key import Key
 from cluster.reads import get_or_none
 from cluster.resources import PODS, Resource
 from controller.eviction.caches import PodCacheEntry
@@ -24,6 +23,7 @@ from drain.disruption.volume_ties import (
     volume_affinities,
     volumes_fit,
 )
+from drain.objects.key import Key
 
 _CLAIMS: Final = Resource("", "v1", "persistentvolumeclaims")
 _VOLUMES: Final = Resource("", "v1", "persistentvolumes")

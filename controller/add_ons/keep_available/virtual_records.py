@@ -8,9 +8,9 @@ belonged to counts it as missing.
 from collections.abc import Collection, Iterable
 from typing import Final, NamedTuple
 
-from cluster.key import Key
 from controller.workloads.index import CachedPod
 from drain.hold.workload_answer import record_replacement
+from drain.objects.key import Key
 from drain.objects.virtual_clusters import HOST_OWNER_KIND, parse_virtual_workload
 from rules.model.api import TERMINAL_PHASES
 from rules.model.hold_record import EvictionHold

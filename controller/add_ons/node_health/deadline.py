@@ -11,7 +11,6 @@ import structlog
 from cluster.caches.informer import Informer
 from cluster.client import Cluster
 from cluster.failures import Conflict, NotFound
-from cluster.key import Key
 from cluster.recorder import Record
 from cluster.resources import NODES
 from controller.add_ons.node_health.index import NodeHealthIndex
@@ -22,6 +21,7 @@ from controller.add_ons.node_health.planning.zones import Node
 from controller.eviction.planning.events import object_reference
 from controller.eviction.routing import NODE_DEADLINE, WorkItem
 from controller.eviction.writer import Writer
+from drain.objects.key import Key
 
 _log = structlog.get_logger()
 

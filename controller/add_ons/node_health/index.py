@@ -9,7 +9,7 @@ from datetime import datetime, timedelta
 
 from cluster.caches.store import Change, Entry, Store
 from cluster.event import ObjectReference
-from cluster.key import Key, PodId
+from cluster.key import PodId
 from controller.add_ons.node_health.planning.outage import Outage
 from controller.add_ons.node_health.planning.plan import NodeHealthSnapshot, request_name
 from controller.add_ons.node_health.planning.pods import (
@@ -23,6 +23,7 @@ from controller.add_ons.node_health.planning.token_bucket import ZoneBucket
 from controller.add_ons.node_health.planning.zones import Node, Zone
 from controller.eviction.caches import PodCacheEntry
 from controller.eviction.planning.events import object_reference
+from drain.objects.key import Key
 from drain.objects.node import Node as NodeObject
 from drain.objects.pod import Pod
 from rules.model.api import EvictionRequest

@@ -17,7 +17,6 @@ from cluster.caches.informer import Informer
 from cluster.caches.store import Change
 from cluster.client import Cluster
 from cluster.failures import NotFound
-from cluster.key import Key
 from cluster.leases.controller_lease import LeaderRole
 from cluster.recorder import Record
 from cluster.resources import NODES
@@ -44,6 +43,7 @@ from controller.eviction.planning.writes import request_write
 from controller.eviction.routing import NODE_DEADLINE, NODE_REQUEST, PLANNING, WorkItem
 from controller.eviction.writer import Writer
 from controller.metrics import Metrics
+from drain.objects.key import Key
 from rules.evaluate import evaluate
 from rules.model.api import EvictionRequest, Intent, PodReference
 

@@ -10,7 +10,7 @@ from typing import Final, NamedTuple
 
 from cluster.caches.store import Change, decode_metadata
 from cluster.failures import ClusterFailure
-from cluster.key import Key, PodId
+from cluster.key import PodId
 from controller.add_on_base import AddOn, AddOnContext
 from controller.add_ons.outcomes.reporter import DepartedPod, OutcomeReporter
 from controller.eviction.caches import PodCacheEntry, PodHealth
@@ -19,6 +19,7 @@ from controller.eviction.routing import WorkItem, target_uid
 from controller.workloads.pdb_inputs import to_eviction_candidate
 from drain.hold.node import NodeState
 from drain.hold.pod_view import observe_pod
+from drain.objects.key import Key
 from drain.objects.pod import Pod
 from drain.outcome.decision import awaits_reports
 from drain.outcome.departure import Cause, Departure, departure_cause, with_current_conditions

@@ -5,7 +5,6 @@ from typing import NamedTuple
 
 from cluster.client import Cluster, Document
 from cluster.failures import Forbidden, NotFound
-from cluster.key import Key
 from cluster.responses.missing_permissions import is_refusal_final
 from controller.add_ons.surge.deployments import MetadataOnlyObject
 from controller.add_ons.surge.field_owners import field_owners
@@ -18,6 +17,7 @@ from controller.add_ons.surge.keda import (
 )
 from controller.add_ons.surge.model import FailureReason, ReplacementProblem, Surge
 from drain.disruption.surge import SurgeFacts, find_surge_obstacle
+from drain.objects.key import Key
 from rules.model.decode import decode
 
 

@@ -4,8 +4,8 @@ from collections.abc import Iterator
 from typing import NamedTuple
 
 from cluster.event import Event
-from cluster.key import Key
 from controller.add_ons.surge.model import Replacement, ReplacementPhase, ReplacementProblem, Surge
+from drain.objects.key import Key
 
 
 class ReplacementEvent(NamedTuple):

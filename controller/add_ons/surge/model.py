@@ -12,9 +12,9 @@ from typing import Final, NamedTuple, TypeAlias
 
 from msgspec.structs import replace
 
-from cluster.key import Key
 from controller.add_ons.surge.field_owners import FieldOwner
 from controller.add_ons.surge.keda import ScaledObject, SetMinReplicaCount
+from drain.objects.key import Key
 from rules.model.api import ApiType, Time
 
 FIRST_TO_GO: Final = "-2147483648"

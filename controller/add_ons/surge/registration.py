@@ -12,11 +12,11 @@ from typing import Final
 from cluster.caches.policy_cache import PolicyCache
 from cluster.client import Cluster
 from cluster.failures import Forbidden, NotFound
-from cluster.key import Key
 from cluster.resources import CLUSTER_POLICIES
 from cluster.responses.missing_permissions import is_refusal_final
 from controller.eviction.ownership import MANAGER
 from drain.disruption.workload_protection import SURGE
+from drain.objects.key import Key
 from rules.model.policies import POLICY_API_VERSION
 
 NAME: Final = SURGE.name

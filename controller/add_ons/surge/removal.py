@@ -12,7 +12,6 @@ from typing import Final, NamedTuple
 from cluster.client import Cluster
 from cluster.drain.call_annotations import PERMISSION_CHECK_ANNOTATION
 from cluster.failures import ClusterFailure
-from cluster.key import Key
 from cluster.responses.denials import reports_denial
 from cluster.responses.verdict import Verdict, is_denial, verdict_of
 from controller.add_ons.surge.model import (
@@ -24,6 +23,7 @@ from controller.add_ons.surge.model import (
 )
 from controller.add_ons.surge.turn import WaitingTurn
 from controller.eviction.routing import WorkItem
+from drain.objects.key import Key
 from rules.model.hold_record import is_recent
 from rules.text.times import format_duration
 

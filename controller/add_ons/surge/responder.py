@@ -20,13 +20,13 @@ from cluster.caches.store import parse_resource_version
 from cluster.caches.watch_check import EtcdUnavailable, check_watch
 from cluster.client import Cluster
 from cluster.failures import ClusterFailure, Gone, NotFound, TooManyRequests
-from cluster.key import Key
 from cluster.process.grace import GracePeriod
 from cluster.resources import EVICTIONS
 from cluster.responses.verdict import is_denial
 from controller.add_ons.surge.reconciler import SurgeReconciler
 from controller.add_ons.surge.registration import NAME
 from controller.add_ons.surge.turn import INTERIM_MESSAGES
+from drain.objects.key import Key
 from rules.model.api import ApiType
 from rules.model.decode import Encoded, decode
 

@@ -8,7 +8,6 @@ That lasts until surge has its turn again, or the pod's drain is given up or wit
 from collections.abc import Collection, Iterator
 from typing import Final
 
-from cluster.key import Key
 from controller.add_on_base import AddOnContext
 from controller.add_ons.surge.model import PodToReplace, ReplacementPhase, Surge
 from controller.add_ons.surge.protection import refusing_pdbs
@@ -17,6 +16,7 @@ from controller.eviction.routing import WorkItem
 from drain.disruption.pdbs import find_pdb_denial, pdbs_for_pod
 from drain.hold.clock import has_reached_limit
 from drain.hold.responders import has_surge_ended
+from drain.objects.key import Key
 from drain.objects.pod import Pod
 from rules.model.hold_record import EvictionHold
 

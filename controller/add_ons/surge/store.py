@@ -17,10 +17,10 @@ import structlog
 
 from cluster.client import Cluster, Document
 from cluster.failures import Conflict, NotFound, Rejected
-from cluster.key import Key
 from cluster.reads import get_or_none
 from cluster.resources import CONFIG_MAPS
 from controller.add_ons.surge.model import ReplacementProblem, Surge
+from drain.objects.key import Key
 from rules.model.api import ApiType, Time
 from rules.model.decode import DecodeError, read
 

@@ -7,7 +7,6 @@ import structlog
 
 from cluster.client import Cluster, Document
 from cluster.failures import ClusterFailure
-from cluster.key import Key
 from cluster.resources import AUTOSCALERS, DEPLOYMENTS, PODS
 from cluster.responses.verdict import is_denial
 from controller.add_ons.surge.deployments import DELETION_COST
@@ -17,6 +16,7 @@ from controller.add_ons.surge.model import SetDeletionCost, SetMinReplicas, SetR
 from controller.add_ons.surge.ownership import metadata_without_own_manager
 from controller.add_ons.surge.reader import ObservedDeployment
 from controller.add_ons.surge.scale_up_delay import scale_up_delay
+from drain.objects.key import Key
 from rules.model.decode import Encoded
 
 _MANAGER: Final = "usher-surge"

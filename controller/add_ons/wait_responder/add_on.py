@@ -6,13 +6,13 @@ from typing import Final
 from prometheus_client import CollectorRegistry, Gauge
 
 from cluster.caches.store import Change, Entry, decode_metadata
-from cluster.key import Key
 from controller.add_on_base import AddOn, AddOnContext
 from controller.add_ons.wait_responder.planning import next_responder_status
 from controller.add_ons.wait_responder.prober import Prober
 from controller.eviction.planning.snapshot import Snapshot
 from controller.eviction.routing import WorkItem, target_uid
 from controller.evictor.planning import responder_status_write, status_admission_request
+from drain.objects.key import Key
 from rules.model.api import Eviction, ResponderStatus
 from rules.model.decode import Encoded
 from rules.model.hold_record import CLOCK_ERROR

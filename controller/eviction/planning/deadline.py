@@ -6,7 +6,6 @@ The upstream controller waits as long as a responder sends heartbeats or a PDB b
 from collections.abc import Iterable, Sequence
 from datetime import datetime, timedelta
 
-from cluster.key import Key
 from controller.eviction.planning import conditions
 from controller.eviction.planning.eviction import next_status, ordered_responders
 from controller.eviction.planning.progression import SUSPENDED_TIMEOUT_RECHECK, end_active_turn
@@ -19,6 +18,7 @@ from controller.eviction.planning.requesters import planned_requesters
 from controller.eviction.planning.snapshot import Snapshot
 from controller.eviction.planning.target import ResolvedTarget
 from controller.eviction.planning.writes import EVICTIONS, Plan, eviction_status_write
+from drain.objects.key import Key
 from rules.model.api import (
     Condition,
     ConditionStatus,

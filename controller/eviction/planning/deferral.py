@@ -9,11 +9,11 @@ from dataclasses import replace
 from datetime import datetime, timedelta
 from typing import Final
 
-from cluster.key import Key
 from controller.eviction.plan import ReconcileKind
 from controller.eviction.planning.conditions import AWAITING_REPORT
 from controller.eviction.planning.snapshot import Snapshot
 from controller.eviction.planning.writes import EVICTION_REQUESTS, Plan, Write
+from drain.objects.key import Key
 from rules.model.api import EVICTOR, EvictionRequest
 from rules.model.lifecycle.current_eviction import relevant_eviction
 from rules.model.lifecycle.states import CLOCK_SKEW

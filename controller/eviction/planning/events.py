@@ -4,8 +4,8 @@ from collections.abc import Iterator
 from typing import Final
 
 from cluster.event import Event, EventLevel, ObjectReference
-from cluster.key import Key
 from controller.eviction.planning.conditions import CANCELED
+from drain.objects.key import Key
 from rules.model.api import (
     EVICTOR,
     ConditionStatus,

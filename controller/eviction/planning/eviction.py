@@ -7,7 +7,6 @@ from collections.abc import Sequence
 from datetime import datetime
 from typing import Final
 
-from cluster.key import Key
 from controller.eviction.planning import conditions
 from controller.eviction.planning.conditions import Outcome
 from controller.eviction.planning.progression import (
@@ -20,6 +19,7 @@ from controller.eviction.planning.requesters import planned_requesters
 from controller.eviction.planning.snapshot import Snapshot
 from controller.eviction.planning.target import POD_GROUP, UNSUPPORTED, ResolvedTarget
 from controller.eviction.planning.writes import Plan, eviction_status_write
+from drain.objects.key import Key
 from rules.model.api import (
     Eviction,
     EvictionRequest,

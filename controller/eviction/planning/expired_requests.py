@@ -8,12 +8,12 @@ from datetime import datetime, timedelta
 
 from msgspec.structs import replace
 
-from cluster.key import Key
 from controller.eviction.planning.deadline import deadline_failure_time, skip_retry_after_deadline
 from controller.eviction.planning.request import plan_request
 from controller.eviction.planning.request_deadlines import is_overdue
 from controller.eviction.planning.snapshot import Snapshot
 from controller.eviction.planning.writes import EVICTIONS
+from drain.objects.key import Key
 from rules.model.api import EvictionRequest, Intent
 from rules.model.lifecycle.current_eviction import relevant_eviction
 from rules.model.lifecycle.request_metadata import (

@@ -8,7 +8,6 @@ from dataclasses import dataclass
 from datetime import datetime, timedelta
 from typing import Final
 
-from cluster.key import Key
 from controller.eviction.plan import ReconcileKind, plan
 from controller.eviction.planning.conditions import NO_FURTHER_RESPONDER
 from controller.eviction.planning.deadline import enforce_deadline, skip_retry_after_deadline
@@ -20,6 +19,7 @@ from controller.eviction.planning.request_outcomes import (
 from controller.eviction.planning.snapshot import Snapshot
 from controller.eviction.planning.target import ResolvedTarget
 from controller.eviction.planning.writes import EVICTION_REQUESTS, EVICTIONS, Plan
+from drain.objects.key import Key
 from rules.model.api import Condition, ConditionStatus, ConditionType, Eviction, EvictionRequest
 from rules.model.lifecycle.current_eviction import has_ended, relevant_eviction
 from rules.model.lifecycle.request_metadata import (

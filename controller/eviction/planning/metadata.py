@@ -11,7 +11,6 @@ from typing import Any, Final
 
 from msgspec.structs import replace
 
-from cluster.key import Key
 from controller.eviction.planning.snapshot import Snapshot
 from controller.eviction.planning.target import ResolvedTarget
 from controller.eviction.planning.writes import (
@@ -22,6 +21,7 @@ from controller.eviction.planning.writes import (
     owner_reference,
     request_reference,
 )
+from drain.objects.key import Key
 from rules.model.api import API_VERSION, Eviction, EvictionRequest
 from rules.model.decode import decode_model
 

@@ -7,10 +7,10 @@ limit, and the metadata can no longer be written.
 from dataclasses import replace
 from typing import Any, Final
 
-from cluster.key import Key
 from controller.eviction.planning.metadata import labels_are_changed, stored_owners
 from controller.eviction.planning.snapshot import Snapshot
 from controller.eviction.planning.writes import EVICTIONS, Plan, Write
+from drain.objects.key import Key
 from rules.model.api import MAX_REQUESTERS, Eviction
 from rules.model.lifecycle.request_metadata import wants_eviction
 

@@ -7,7 +7,6 @@ from collections.abc import Sequence
 from datetime import datetime, timedelta
 from typing import Final
 
-from cluster.key import Key
 from controller.eviction.planning import conditions
 from controller.eviction.planning.conditions import Outcome
 from controller.eviction.planning.metadata import ParticipantRole
@@ -20,6 +19,7 @@ from controller.eviction.planning.writes import (
     owner_reference,
     request_status_write,
 )
+from drain.objects.key import Key
 from rules.model.api import Eviction, EvictionRequest, PodReference
 from rules.model.lifecycle.current_eviction import (
     has_ended,

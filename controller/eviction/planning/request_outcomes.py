@@ -6,7 +6,6 @@ The upstream controller always copies the conditions of the pod's current Evicti
 from datetime import datetime, timedelta
 from typing import Final
 
-from cluster.key import Key
 from controller.eviction.planning import conditions
 from controller.eviction.planning.expired_requests import has_missed_deadline
 from controller.eviction.planning.progression import SUSPENDED_TIMEOUT_RECHECK
@@ -19,6 +18,7 @@ from controller.eviction.planning.writes import (
     Plan,
     request_status_write,
 )
+from drain.objects.key import Key
 from rules.model.api import ConditionType, EvictionRequest, PodReference
 from rules.model.lifecycle.request_metadata import deadline_of, is_done, wants_eviction
 from rules.model.lifecycle.states import DEADLINE_EXCEEDED, EVICTION_INVALID

@@ -7,7 +7,7 @@ from collections.abc import Iterable
 from datetime import datetime
 from typing import Any
 
-from cluster.key import Key
+from drain.objects.key import Key
 from rules.model.api import (
     ApiType,
     Eviction,

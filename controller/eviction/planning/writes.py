@@ -8,7 +8,7 @@ from dataclasses import dataclass, replace
 from datetime import datetime, timedelta
 from typing import Any, Final
 
-from cluster.key import Key
+from drain.objects.key import Key
 from rules.model.api import (
     API_VERSION,
     Condition,

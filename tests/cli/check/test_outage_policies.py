@@ -26,7 +26,7 @@ from cluster.installation.registration.webhooks import (
     ConfigurationKey,
     WebhookConfiguration,
 )
-from cluster.key import Key
+from drain.objects.key import Key
 from rules.model.api import ObjectMeta
 from rules.model.decode import decode_model
 from rules.model.hold_record import EvictionHold, HoldStatus, Phase

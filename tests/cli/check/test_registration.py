@@ -7,8 +7,8 @@ from cli.forecast.report.building import build_report
 from cluster.installation.registration.faults import Cause, Registration, Service, find_faults
 from cluster.installation.registration.probe import GateAnswer
 from cluster.installation.registration.webhooks import START_WEBHOOK, ConfigurationKey, Webhook
-from cluster.key import Key
 from cluster.resources import VALIDATING_CONFIGURATIONS
+from drain.objects.key import Key
 from drain.objects.workload import Workload
 from rules.model.decode import decode
 from tools.generate.check_scene import cluster

@@ -10,10 +10,10 @@ import pytest
 
 from cli.connection.controller_settings import read_controller_settings
 from cli.connection.running_controller import pause
-from cluster.key import Key
 from cluster.leases.controller_lease import PAUSED
 from cluster.leases.leader_election import format_micro_time
 from cluster.resources import LEASES, VALIDATING_CONFIGURATIONS
+from drain.objects.key import Key
 from rules.model.api import RESPONDERS_ANNOTATION
 from tests.controller.program import running
 from tests.e2e import rbac

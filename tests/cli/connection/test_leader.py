@@ -7,7 +7,7 @@ import pytest
 
 from cli.connection.running_controller.leader import wait_for_leader
 from cluster.failures import NotFound
-from cluster.key import Key
+from drain.objects.key import Key
 from tests.fakes.virtual_time import VirtualLoop
 
 _RENEWAL_SECONDS = 2

@@ -12,10 +12,10 @@ from cli.connection.running_controller.choice import (
 )
 from cli.connection.running_controller.search import refresh_leases, search_leases
 from cluster.failures import NotFound, ServerFailure
-from cluster.key import Key
 from cluster.leases.controller_lease import PAUSED
 from cluster.resources import LEASES
 from cluster.responses.listing import ListQuery
+from drain.objects.key import Key
 from tests.fakes.lists import FakeLists, Listed
 
 NOW = datetime(2026, 7, 1, tzinfo=UTC)

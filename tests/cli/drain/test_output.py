@@ -13,7 +13,7 @@ from cli.drain.printer import DrainPrinter
 from cli.forecast.preflight.check import PreflightContext
 from cli.forecast.preflight.results import check_pod
 from cli.status.overview import Overview
-from cluster.key import Key
+from drain.objects.key import Key
 from tests.builders.drained_pods import FAILOVER, NOW, PROXY, annotated, budget, owner, pod
 from tests.cli.conftest import Usher
 from tools.generate import status_scene as scene

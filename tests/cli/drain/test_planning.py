@@ -22,7 +22,7 @@ from cli.drain.spec import DrainSpec
 from cli.forecast.preflight.check import PreflightContext
 from cli.forecast.preflight.results import check_pod
 from cli.status.overview import Overview, PodEviction, PodSummary, pod_evictions
-from cluster.key import Key
+from drain.objects.key import Key
 from drain.objects.pod import Pod
 from rules.model.api import EVICTOR, Eviction, EvictionRequest
 from rules.model.decode import decode_model

@@ -8,8 +8,8 @@ import pytest
 from cli.connection.leadership import Leadership
 from cli.drain.slot_queue import ANSWER_TIME, SlotQueue
 from cli.drain.spec import DrainSpec
-from cluster.key import Key
 from cluster.leases.controller_lease import Pause
+from drain.objects.key import Key
 from rules.model.api import EvictionRequest
 from rules.model.decode import decode_model
 from rules.model.lifecycle.request_metadata import (

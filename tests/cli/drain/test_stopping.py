@@ -15,7 +15,7 @@ from cli.drain.stop_text import describe_stop
 from cli.drain.stopping import STOP_SECONDS, StopResult
 from cli.forecast.reading.targets import Targets
 from cluster.failures import Unreachable
-from cluster.key import Key
+from drain.objects.key import Key
 from tests.fakes import virtual_time
 from tests.fakes.drain_api_server import FORBIDDEN, UNSERVED, Fault, ScriptedCluster
 

@@ -8,8 +8,8 @@ import pytest
 from cli.drain.planning import DrainState, RemainingPod
 from cli.drain.volumes import DETACH_TIMEOUT, DetachWait
 from cluster.failures import Unreachable
-from cluster.key import Key
 from cluster.resources import PODS
+from drain.objects.key import Key
 from tests.fakes.api_store import START
 from tests.fakes.lists import FakeLists, Listed
 

@@ -15,8 +15,8 @@ from cli.status.changes import changes
 from cli.status.lines import change_line, overview_lines
 from cli.status.overview import Overview, Phase, PodFilter, pod_evictions
 from cli.status.table import render
-from cluster.key import Key
 from cluster.leases.controller_lease import PAUSED, PAUSED_TIME
+from drain.objects.key import Key
 from rules.model.api import EVICTOR, Condition, EvictionStatus
 from rules.model.lifecycle.progress import (
     AWAITING_RETRY_MESSAGE,

@@ -12,12 +12,12 @@ import pytest
 from cluster.caches.store import build_cache_entry
 from cluster.connection.server_time import ServerTime
 from cluster.failures import Unreachable
-from cluster.key import Key
 from cluster.process.metrics import MAX_SERIES
 from controller.add_ons.coverage import KEEP_SECONDS, CoverageAddOn, CoverageSettings
 from controller.eviction.caches import read_pod
 from controller.eviction.loop import WorkerLoop
 from controller.work_queue import WorkQueue
+from drain.objects.key import Key
 from rules.model.api import RESPONDERS_ANNOTATION
 from rules.model.policies import SURGE_RESPONDER, WAIT_RESPONDER, LabelSelector
 from rules.policy.coverage import coverage_spec, listed_namespaces

@@ -7,9 +7,9 @@ from types import SimpleNamespace
 import pytest
 
 from cluster.failures import Forbidden, ServerFailure
-from cluster.key import Key
 from controller.workloads import causes
 from controller.workloads.causes import ReplacementCauses
+from drain.objects.key import Key
 from rules.model.api import OwnerReference
 from tests.fakes.lists import FakeLists, Listed
 

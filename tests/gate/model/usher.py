@@ -15,7 +15,6 @@ from cli.manifests.sources import Source
 from cli.status.as_json import overview_json
 from cli.status.from_dump import overview_of_dump
 from cluster.admission import facts
-from cluster.key import Key
 from cluster.leases.leader_election import ElectionTimings
 from controller import app
 from controller.add_ons import policy_status as policies
@@ -23,6 +22,7 @@ from controller.add_ons.surge import responder as surge_responder
 from controller.add_ons.surge.reconciler import SurgeSettings
 from controller.add_ons.wait_responder import http_probe
 from controller.metrics import Metrics
+from drain.objects.key import Key
 from rules.rule_parts.installation import WITHOUT_CHART
 from tests.fakes import virtual_time
 from tests.fakes.hold_cluster import NodeLink, instant

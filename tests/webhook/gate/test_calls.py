@@ -11,8 +11,8 @@ import pytest
 
 from cluster.admission.facts import PREFETCH_THRESHOLD
 from cluster.failures import Forbidden, TooManyRequests, Unreachable
-from cluster.key import Key
 from cluster.resources import EVICTION_REQUESTS, EVICTIONS, LEASES, NODES
+from drain.objects.key import Key
 from rules.evaluate import EnforcementPolicy, evaluate
 from rules.model.api import EVICTOR, EvictionRequest, PodReference
 from rules.model.decode import decode_model

@@ -6,11 +6,11 @@ import pytest
 
 from cluster.drain.hold.store import HOLDS
 from cluster.failures import Forbidden
-from cluster.key import Key
 from cluster.leases.controller_lease import PAUSED
 from cluster.resources import CLUSTER_POLICIES, DISRUPTION_BUDGETS, LEASES, PODS, POLICIES
 from cluster.responses.decoding import RequestAttributes, failure_from_status
 from cluster.responses.missing_permissions import PermissionHistory
+from drain.objects.key import Key
 from tests.fakes.slow_gate_cluster import SlowWorld, run
 from webhook.gate.pause import PauseReader
 

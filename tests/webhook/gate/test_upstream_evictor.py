@@ -2,8 +2,8 @@
 
 import pytest
 
-from cluster.key import Key
 from cluster.resources import EVICTIONS, LEASES
+from drain.objects.key import Key
 from rules.model.api import EVICTOR
 from rules.model.lifecycle.progress import AWAITING_RETRY_MESSAGE
 from rules.model.lifecycle.request_metadata import BACKGROUND_ANNOTATION, GATE_REQUESTER

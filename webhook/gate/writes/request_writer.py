@@ -15,8 +15,8 @@ from cluster.backoff import TRANSIENT, retry
 from cluster.client import Cluster
 from cluster.drain.hold.nodes import NodeReader
 from cluster.failures import ClusterFailure, Conflict, Rejected
-from cluster.key import Key
 from cluster.resources import EVICTION_REQUESTS
+from drain.objects.key import Key
 from drain.objects.node import NodeDrainState
 from rules.model.api import EvictionRequest
 from rules.model.decode import DecodeError, Encoded, decode

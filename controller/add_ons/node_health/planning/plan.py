@@ -9,7 +9,6 @@ from dataclasses import dataclass, field, replace
 from datetime import datetime, timedelta
 from typing import Final, NamedTuple
 
-from cluster.key import Key
 from controller.add_ons.node_health.planning.outage import Outage, toleration_start, update_outage
 from controller.add_ons.node_health.planning.pods import (
     GRACE,
@@ -29,6 +28,7 @@ from controller.add_ons.node_health.planning.zones import (
     ZoneState,
     assess_zones,
 )
+from drain.objects.key import Key
 from rules.text.times import add_duration
 
 REQUESTER: Final = "node-health.usher.dev/controller"

@@ -12,8 +12,8 @@ from functools import lru_cache
 from operator import attrgetter
 from typing import Final, NamedTuple
 
-from cluster.key import Key
 from controller.add_ons.node_health.planning.zones import HEALTH_TAINTS, NO_EXECUTE, Health, Node
+from drain.objects.key import Key
 from drain.objects.pod import Pod
 from drain.objects.tolerations import Toleration, tolerates
 from rules.model.api import (

@@ -11,7 +11,6 @@ from msgspec.structs import replace
 
 from cluster.caches.store import build_cache_entry
 from cluster.drain.hold.events import withdrawn_event
-from cluster.key import Key
 from cluster.resources import EVICTION_REQUESTS, Resource
 from controller.add_ons.gate_requests.planning import (
     IDLE_TIMEOUT,
@@ -25,6 +24,7 @@ from controller.eviction.caches import InformerCaches, request_cache_entry
 from controller.eviction.planning.writes import Write
 from controller.eviction.routing import GATE_REQUEST, WorkItem
 from drain.hold.drain import describe_withdrawal
+from drain.objects.key import Key
 from drain.objects.node import NodeDrainState
 from rules.model.api import EvictionRequest, PodReference
 from rules.model.decode import decode_model

@@ -6,7 +6,6 @@ from unittest.mock import AsyncMock, Mock
 from msgspec.structs import replace
 
 from cluster.caches.store import Change, build_cache_entry
-from cluster.key import Key
 from cluster.resources import PODS
 from controller.add_ons.keep_available import add_on, neighbors, owner_sizes
 from controller.eviction.caches import read_pod
@@ -15,6 +14,7 @@ from controller.holds.replacements import Replacements
 from controller.prompts.prompter import Prompts
 from controller.workloads import index
 from controller.workloads.causes import ReplacementCauses
+from drain.objects.key import Key
 from drain.objects.pdb import Pdb
 from rules.model.decode import decode_model
 from rules.model.hold_record import Phase, WorkloadStatus

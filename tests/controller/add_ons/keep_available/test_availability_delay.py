@@ -5,10 +5,10 @@ from unittest.mock import Mock
 import pytest
 
 from cluster.caches.store import Change, Store, build_cache_entry
-from cluster.key import Key
 from controller.add_ons.keep_available.add_on import AvailabilityAddOn
 from controller.eviction.caches import read_pod
 from controller.holds.replacements import Replacements
+from drain.objects.key import Key
 from rules.model.hold_record import WorkloadStatus
 from tests.builders.holds import NEW, at
 

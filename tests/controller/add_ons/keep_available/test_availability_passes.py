@@ -8,9 +8,9 @@ import pytest
 from msgspec.structs import replace
 
 from cluster.failures import ServerFailure
-from cluster.key import Key
 from controller.add_ons.keep_available import add_on
 from controller.eviction.routing import WorkItem
+from drain.objects.key import Key
 from drain.objects.virtual_clusters import NAMESPACE_LABEL, OWNERS_ANNOTATION
 from rules.model.api import PodReference
 from rules.model.decode import DecodeError

@@ -6,10 +6,10 @@ from unittest.mock import AsyncMock, Mock
 import pytest
 
 from cluster.failures import ServerFailure
-from cluster.key import Key
 from controller.add_ons.keep_available import neighbors as module
 from controller.add_ons.keep_available.neighbors import Neighbors, WorkloadNeighbors
 from drain.hold.order import HeldNeighbor
+from drain.objects.key import Key
 from rules.model.hold_record import Phase
 from tests.builders.holds import NEW, at, call, inputs
 from tests.wait.parts import DB, WEB, Clock

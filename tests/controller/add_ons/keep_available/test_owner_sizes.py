@@ -4,10 +4,10 @@ import pytest
 from structlog.testing import capture_logs
 
 from cluster.failures import Forbidden, NotFound, ServerFailure
-from cluster.key import Key
 from controller.add_ons.keep_available import owner_sizes
 from controller.add_ons.keep_available.owner_sizes import OwnerSizes
 from controller.workloads.owners import Scale, read_scale
+from drain.objects.key import Key
 from drain.sizes import compute_sizes, wants_several
 from tests.wait.parts import (
     DB,

@@ -6,8 +6,8 @@ from unittest.mock import AsyncMock
 import pytest
 
 from cluster.failures import ServerFailure
-from cluster.key import Key
 from controller.add_ons.keep_available.unready import UnreadyTimes, unready_pods_that_delay_turns
+from drain.objects.key import Key
 from rules.text.times import format_time
 from tests.builders.holds import at
 from tests.wait.parts import cached_pod, cached_pods

@@ -5,13 +5,13 @@ import json
 import pytest
 
 from cluster.caches.store import build_cache_entry
-from cluster.key import Key
 from controller.add_ons.keep_available.virtual_records import (
     LostPods,
     count_lost_pods,
     virtual_cluster_pods,
 )
 from controller.eviction.caches import read_pod
+from drain.objects.key import Key
 from drain.objects.virtual_clusters import NAMESPACE_LABEL, OWNERS_ANNOTATION
 from rules.model.decode import decode_model
 from rules.model.hold_record import EvictionHold

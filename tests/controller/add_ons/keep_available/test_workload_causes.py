@@ -5,12 +5,12 @@ from unittest.mock import Mock
 import pytest
 
 from cluster.caches.store import Store
-from cluster.key import Key
 from controller.add_ons.keep_available.causes import Causes
 from controller.add_ons.keep_available.owner_sizes import OwnerSizes
 from controller.prompts.prompter import Prompts
 from controller.workloads.causes import ReplacementCauses
 from controller.workloads.index import WorkloadIndex
+from drain.objects.key import Key
 from rules.model.api import OwnerReference
 from rules.model.hold_record import Phase, Protection
 from tests.wait.parts import DB, WEB, cached_pods, record

@@ -8,7 +8,6 @@ from msgspec import structs
 from prometheus_client import CollectorRegistry, generate_latest
 
 from cluster.caches.store import Change, Entry
-from cluster.key import Key
 from controller.add_ons.node_health.index import (
     NodeHealthIndex,
     read_node,
@@ -23,6 +22,7 @@ from controller.add_ons.node_health.planning.plan import (
 )
 from controller.add_ons.node_health.planning.zones import DEFAULTS, CustomTaint, Health, Node, Zone
 from controller.eviction.caches import PodCacheEntry, read_pod, read_request, unpack_pod
+from drain.objects.key import Key
 from rules.rule_parts.mutation import ApiMode
 from tests.builders import served_objects
 from tests.builders.node_health import AT_ONCE, SECOND, START, A, B, nodes, pod, snapshot

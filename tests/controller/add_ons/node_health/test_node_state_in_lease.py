@@ -8,11 +8,11 @@ from contextlib import asynccontextmanager, suppress
 import pytest
 
 from cluster.event import EventLevel
-from cluster.key import Key
 from cluster.leases.controller_lease import RATE_LIMITS_ANNOTATION, annotation, with_annotation
 from controller import app
 from controller.add_ons.node_health.reconciler import NodeHealthSettings
 from controller.metrics import Metrics
+from drain.objects.key import Key
 from tests.fakes import virtual_time
 from tests.fakes.api_server import Link, World
 

@@ -8,12 +8,12 @@ from typing import Any, Final
 import pytest
 
 from cluster.failures import TooManyRequests
-from cluster.key import Key
 from controller.add_ons.node_health.planning.plan import TIMING, NodeHealthPlan, plan_node_health
 from controller.add_ons.node_health.planning.pods import CompactToleration, NodePod
 from controller.add_ons.node_health.planning.simulation import NodeChange, simulate
 from controller.add_ons.node_health.planning.zones import DEFAULTS, CustomTaint, Health, Node
 from controller.add_ons.node_health.reconciler import NodeHealthSettings
+from drain.objects.key import Key
 from drain.objects.pod import Pod
 from rules.model.decode import decode_model
 from tests.builders.node_health import AT_ONCE, SECOND, START, A, nodes, pod, request, snapshot

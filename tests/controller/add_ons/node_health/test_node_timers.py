@@ -5,7 +5,6 @@ from itertools import count
 import pytest
 
 from cluster.caches.store import Entry, Store
-from cluster.key import Key
 from controller.add_ons.node_health.index import (
     NodeHealthIndex,
     read_node,
@@ -19,6 +18,7 @@ from controller.add_ons.node_health.planning.plan import (
 from controller.add_ons.node_health.planning.simulation import with_full_token_buckets
 from controller.add_ons.node_health.planning.zones import DEFAULTS, Health, Zone
 from controller.eviction.caches import read_pod
+from drain.objects.key import Key
 from rules.rule_parts.mutation import ApiMode
 from rules.text.times import format_time
 from tests.builders.node_health import AT_ONCE, SECOND, START, nodes

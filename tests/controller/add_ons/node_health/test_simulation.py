@@ -7,7 +7,6 @@ from typing import Any, Final
 
 import pytest
 
-from cluster.key import Key
 from controller.add_ons.node_health.planning.plan import (
     TIMING,
     NodeHealthSnapshot,
@@ -31,6 +30,7 @@ from controller.add_ons.node_health.planning.zones import (
     Node,
     ZoneState,
 )
+from drain.objects.key import Key
 from rules.model.decode import DecodeError, decode_model
 from tests.builders.node_health import SECOND, START, A, B, C, nodes, pod, request, snapshot
 from tests.counted_calls import count_calls

@@ -18,7 +18,6 @@ from cluster import client
 from cluster.caches.informer import Informer
 from cluster.caches.store import Store
 from cluster.connection.kubeconfig import find_kubeconfig
-from cluster.key import Key
 from cluster.resources import PODS
 from controller.add_ons.surge import responder
 from controller.add_ons.surge.add_on import SurgeAddOn
@@ -30,6 +29,7 @@ from controller.eviction.routing import WorkItem
 from controller.metrics import Metrics
 from controller.prompts.prompter import Prompts
 from controller.work_queue import WorkQueue
+from drain.objects.key import Key
 from rules.model.api import EVICTOR
 from rules.model.decode import decode
 from tests.builders.controller_parts import add_on_context, ignore

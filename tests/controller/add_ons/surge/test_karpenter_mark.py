@@ -8,9 +8,9 @@ from types import SimpleNamespace
 import pytest
 
 from cluster.failures import Conflict, Rejected
-from cluster.key import Key
 from cluster.resources import NODES, PODS
 from controller.add_ons.surge.karpenter.plan import HANDOVER_TIME, LIFETIME, Need, plan_mark
+from drain.objects.key import Key
 from rules.model.api import EvictionRequest, ObjectMeta
 from rules.model.lifecycle.request_metadata import CALL_TIME_ANNOTATION
 from rules.policy.conditions.annotations import DO_NOT_DISRUPT, KARPENTER_MARK

@@ -4,10 +4,10 @@ import pytest
 
 from cli.forecast.report.as_json import report_json
 from cli.forecast.report.building import build_report
-from cluster.key import Key
 from cluster.resources import DEPLOYMENTS
 from controller.add_ons.gate_requests.surge_outlook import SurgeOutlookReader
 from controller.add_ons.surge.model import FailureReason, ReplacementProblem
+from drain.objects.key import Key
 from drain.objects.workload import Workload
 from rules.model.decode import decode_model
 from rules.model.policies import SURGE_LABEL

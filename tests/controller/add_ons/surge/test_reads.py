@@ -12,13 +12,13 @@ from usher_responder.protocol import State, state_of, status_patch
 from usher_responder.testing import FakeEvictions
 
 from cluster.failures import Gone, NotFound, TooManyRequests, Unreachable
-from cluster.key import Key
 from cluster.resources import AUTOSCALERS, CONFIG_MAPS, DEPLOYMENTS, EVICTIONS, PODS
 from cluster.responses.watch import WatchEvent
 from controller.add_ons.surge.model import ReplicaOverride, Surge
 from controller.add_ons.surge.responder import SdkEvictionClient
 from controller.add_ons.surge.store import SurgeStore
 from controller.metrics import Metrics
+from drain.objects.key import Key
 from rules.model.policies import SURGE_RESPONDER
 from tests.controller.add_ons.surge.reconciling import start_turn
 from tests.fakes.surge_cluster import NAMESPACE, STATE_CONFIG_MAP, Leader, World

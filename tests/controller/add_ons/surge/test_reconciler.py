@@ -11,7 +11,6 @@ import msgspec
 import pytest
 
 from cluster.failures import Rejected
-from cluster.key import Key
 from cluster.resources import CONFIG_MAPS, DEPLOYMENTS
 from controller.add_ons.surge.model import (
     FailureReason,
@@ -23,6 +22,7 @@ from controller.add_ons.surge.model import (
 from controller.add_ons.surge.store import SurgeStore
 from drain.disruption.surge import DEFAULT_SURGE_TIMEOUT
 from drain.hold.limits import WaitDecision
+from drain.objects.key import Key
 from rules.model.lifecycle.states import HEARTBEAT_DEADLINE
 from tests.controller.add_ons.surge.reconciling import start_turn
 from tests.fakes.surge_cluster import NAMESPACE, STATE_CONFIG_MAP, Leader, World

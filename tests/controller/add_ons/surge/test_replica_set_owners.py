@@ -5,8 +5,8 @@ from types import SimpleNamespace
 import pytest
 
 from cluster.drain.hold.nodes import NodeReader
-from cluster.key import Key
 from controller.add_ons.surge.reader import Reader
+from drain.objects.key import Key
 from rules.model.api import OwnerReference
 
 REPLICA_SET = OwnerReference(kind="ReplicaSet", name="web-a", uid="shop/web-a")

@@ -2,7 +2,6 @@
 
 import pytest
 
-from cluster.key import Key
 from controller.add_ons.surge.handover import STARTING
 from controller.add_ons.surge.model import (
     Autoscaler,
@@ -13,6 +12,7 @@ from controller.add_ons.surge.model import (
     ReplicaSet,
 )
 from controller.add_ons.surge.rollouts import lowest_safe_replicas
+from drain.objects.key import Key
 from tests.controller.add_ons.surge.planner_scenes import REFUSED
 from tests.fakes.surge_deployment import START, World
 

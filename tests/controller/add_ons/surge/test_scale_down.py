@@ -8,10 +8,10 @@ from unittest.mock import AsyncMock, Mock
 import pytest
 
 from cluster.failures import ServerFailure
-from cluster.key import Key
 from cluster.resources import DISRUPTION_BUDGETS, NODES, PODS
 from controller.add_ons.surge.model import Autoscaler, SetReplicas
 from drain.hold.limits import WaitDecision
+from drain.objects.key import Key
 from rules.text.times import parse_time
 from tests.controller.add_ons.surge.planner_scenes import break_pod, converge, surging
 from tests.controller.add_ons.surge.reconciling import start_turn

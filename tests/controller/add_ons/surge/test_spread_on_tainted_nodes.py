@@ -5,8 +5,8 @@ import asyncio
 import pytest
 
 from cluster.failures import Forbidden
-from cluster.key import Key
 from cluster.resources import NODES, PODS
+from drain.objects.key import Key
 from tests.controller.add_ons.surge.reconciling import start_turn
 from tests.fakes.surge_cluster import NAMESPACE, Leader, World
 

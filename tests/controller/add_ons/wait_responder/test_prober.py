@@ -7,10 +7,10 @@ from unittest.mock import AsyncMock
 import pytest
 
 from cluster.caches.store import build_cache_entry
-from cluster.key import Key
 from controller.add_ons.wait_responder.prober import Prober, _ProbedPod
 from controller.eviction.caches import InformerCaches, read_pod
 from controller.workloads.turns import WorkloadTurn
+from drain.objects.key import Key
 from rules.model.hold_record import LAPSE_TIME, EvictionHold
 from rules.rule_parts.mutation import ApiMode
 from tests.builders import served_objects
