@@ -15,7 +15,7 @@ from cryptography import x509
 from certs.contents import StoreContents, issued_at
 from certs.issue import AUTHORITY_SUBJECT
 
-Bundle = Sequence[x509.Certificate]
+type Bundle = Sequence[x509.Certificate]
 """The CAs of one caBundle. Agents write the newest first."""
 
 _MAX_AUTHORITIES: Final = 20

@@ -7,7 +7,7 @@ from datetime import datetime
 from functools import lru_cache, partial
 from math import inf
 from time import perf_counter
-from typing import Final, TypeAlias
+from typing import Final
 from urllib.parse import parse_qs
 
 import structlog
@@ -40,7 +40,7 @@ from webhook.settings import ANSWER_MARGIN_SECONDS, WebhookSettings
 PATH: Final = "/validate"
 MUTATE_PATH: Final = "/mutate"
 GATE_PATH: Final = "/gate"
-Endpoint: TypeAlias = ValidatingEndpoint | MutatingEndpoint | GateAuthenticator
+type Endpoint = ValidatingEndpoint | MutatingEndpoint | GateAuthenticator
 
 _log = structlog.get_logger()
 

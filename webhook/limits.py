@@ -34,7 +34,7 @@ _log = structlog.get_logger()
 UID: Final = web.RequestKey("UID", str)
 """Request key of the review's uid, for logging."""
 
-Handler = Callable[[web.Request], Awaitable[web.StreamResponse]]
+type Handler = Callable[[web.Request], Awaitable[web.StreamResponse]]
 
 
 SUBJECT: Final = web.RequestKey("SUBJECT", dict[str, str])

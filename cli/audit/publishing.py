@@ -45,7 +45,7 @@ async def _apply_report(cluster: Cluster, resource: Resource, key: Key, document
     return True
 
 
-_ReportUids = dict[tuple[Resource, Key], str]
+type _ReportUids = dict[tuple[Resource, Key], str]
 """The UID of each report from an earlier run."""
 
 

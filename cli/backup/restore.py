@@ -51,7 +51,7 @@ class _ExportedLine(NamedTuple):
     restoration: RestoreDecision
 
 
-_Report = Callable[[_ExportedLine, RestoreOutcome, str], None]
+type _Report = Callable[[_ExportedLine, RestoreOutcome, str], None]
 
 
 def restore(file: str, output: str, options: ClusterOptions, *, dry_run: bool) -> int:

@@ -30,7 +30,7 @@ from cluster.failures import Forbidden, NotFound
 from cluster.key import Key
 from cluster.resources import NODES
 
-Show = Callable[[StatusCache[PartialPod], PodFilter], Awaitable[None]]
+type Show = Callable[[StatusCache[PartialPod], PodFilter], Awaitable[None]]
 
 _EPILOG: Final = """\b
 Examples:

@@ -15,7 +15,7 @@ from cli.terminal.log_lines import echo_inert
 from cluster.client import Cluster
 from cluster.connection.kubeconfig import Kubeconfig
 
-Find = Callable[[Cluster], Awaitable[Targets]]
+type Find = Callable[[Cluster], Awaitable[Targets]]
 
 
 def run_drain(kubeconfig: Kubeconfig | None, find: Find, drain: DrainRun, *, withdraw: bool) -> int:

@@ -41,7 +41,7 @@ from rules.model.lifecycle.states import DEADLINE_EXCEEDED
 from rules.text.texts import printable
 from rules.text.times import ZERO
 
-Show = Callable[[DrainProgress], None]
+type Show = Callable[[DrainProgress], None]
 
 MANAGER: Final = "usher-drain"
 """The field manager of the requests."""

@@ -20,7 +20,7 @@ class Occurrence(NamedTuple):
     remedy: str
 
 
-Finder = Callable[[Forecast], Iterable[Occurrence]]
+type Finder = Callable[[Forecast], Iterable[Occurrence]]
 
 
 @dataclass(frozen=True, slots=True)

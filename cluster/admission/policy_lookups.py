@@ -9,7 +9,7 @@ from collections.abc import Callable
 from functools import partial
 from math import inf
 from time import monotonic
-from typing import Final, NamedTuple, TypeAlias
+from typing import Final, NamedTuple
 
 import structlog
 from cachetools import TTLCache
@@ -22,7 +22,7 @@ from rules.model.facts import LookupResult, NamespaceLabels, NativeApiLookup, Po
 from rules.model.policies import ClusterResponderPolicy, ResponderPolicy
 from rules.policy.reading import read_policies
 
-PolicyLookup: TypeAlias = PoliciesLookup | NamespaceLabels | NativeApiLookup
+type PolicyLookup = PoliciesLookup | NamespaceLabels | NativeApiLookup
 
 _WAIT_SECONDS: Final = 0.4
 """How long to wait for a read if there is an earlier result. The shortest deadline is 0.5 s."""

@@ -33,7 +33,7 @@ from cluster.responses.paging import is_divisible, read_page
 from cluster.responses.verdict import Verdict, verdict_of
 from rules.model.lifecycle.states import CLOCK_SKEW
 
-Observe = Callable[[str, str, str, float], None]
+type Observe = Callable[[str, str, str, float], None]
 """Called for each request with its RBAC verb and resource (``evictions/status``), the HTTP status
 or :data:`NO_ANSWER`, and the seconds until the response began."""
 

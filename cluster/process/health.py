@@ -12,7 +12,7 @@ from prometheus_client.aiohttp import make_aiohttp_handler
 
 from cluster.process.listening import listen
 
-Reasons = Callable[[], Sequence[str] | Awaitable[Sequence[str]]]
+type Reasons = Callable[[], Sequence[str] | Awaitable[Sequence[str]]]
 """Returns the reasons why a probe fails, or none if it passes."""
 
 

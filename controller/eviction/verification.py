@@ -21,7 +21,7 @@ from rules.model.api import PodReference
 from rules.model.decode import DecodeError, Encoded
 from rules.model.lifecycle.request_metadata import wants_eviction
 
-CacheUpdater = Callable[[Encoded], None]
+type CacheUpdater = Callable[[Encoded], None]
 """Puts a freshly read or written object into its informer cache."""
 
 UNPROVED_SECONDS: Final = 2.0

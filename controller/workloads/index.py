@@ -2,7 +2,7 @@
 
 from collections.abc import Collection, Iterable
 from time import monotonic
-from typing import Final, TypeAlias
+from typing import Final
 
 from cachetools import TTLCache
 
@@ -13,7 +13,7 @@ from controller.eviction.pod_labels import TEMPLATE_LABELS
 from drain.disruption.workload_protection import counts_as_replica, replaces_early
 from rules.model.api import TERMINAL_PHASES
 
-CachedPod: TypeAlias = Entry[PodCacheEntry]
+type CachedPod = Entry[PodCacheEntry]
 
 _RECREATION_SECONDS: Final = 5.0
 """How long a workload's controller may take to create the successor of a deleted pod."""

@@ -14,7 +14,7 @@ MAX_COMPARED_NODES: Final = 100
 """Each node costs the controller one request."""
 _SHARED_LABELS: Final = ("/zone", "/region")
 
-Terms = Sequence[Mapping[str, Any]]
+type Terms = Sequence[Mapping[str, Any]]
 """The ``nodeSelectorTerms`` of one volume. A node must meet all requirements of any one term."""
 
 

@@ -25,7 +25,7 @@ from rules.model.facts import USER_LOOKUP, Lookup
 from rules.rule import Context, DenialReason, Rule
 from rules.rule_parts.callers import only_controllers
 
-_Object = Eviction | EvictionRequest
+type _Object = Eviction | EvictionRequest
 _FIELDS: Final = (
     Path("status.conditions"),
     Path("status.observedGeneration"),

@@ -27,7 +27,7 @@ from rules.model.facts import Lookup, TargetLookup
 from rules.model.lifecycle import states
 from rules.rule import Context, DenialReason, Rule
 
-_Object = Eviction | EvictionRequest
+type _Object = Eviction | EvictionRequest
 _FIELD = Path("status.conditions")
 
 

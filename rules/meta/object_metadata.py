@@ -7,7 +7,7 @@ Refused: {name: Drain_Web_0, labels: {acme.io/team: "web team"}}
 """
 
 from collections.abc import Iterator
-from typing import Final, TypeAlias
+from typing import Final
 
 from rules.field import FieldError, Path, forbidden, invalid, required, too_long
 from rules.model.api import Eviction, EvictionRequest, ObjectMeta, OwnerReference
@@ -15,7 +15,7 @@ from rules.model.policies import AnyPolicy
 from rules.rule import Context, Rule
 from rules.text import formats
 
-_Object: TypeAlias = Eviction | EvictionRequest | AnyPolicy
+type _Object = Eviction | EvictionRequest | AnyPolicy
 _FIELD = Path("metadata")
 _NAME: Final = _FIELD.child("name")
 _GENERATE_NAME: Final = _FIELD.child("generateName")

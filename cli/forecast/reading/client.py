@@ -59,7 +59,7 @@ from rules.model.api import ApiType, Eviction, EvictionRequest
 from rules.model.decode import decode
 from rules.rule_parts.mutation import ApiMode
 
-_Configurations = dict[ConfigurationKey, WebhookConfiguration]
+type _Configurations = dict[ConfigurationKey, WebhookConfiguration]
 
 
 class CheckClient(RegistrationClient):

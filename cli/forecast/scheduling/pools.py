@@ -53,7 +53,7 @@ _NEW_NAME: Final = "(a new node)"
 EXPENDABLE_BELOW: Final = -10
 """The default of cluster-autoscaler's ``--expendable-pods-priority-cutoff``."""
 
-Daemons = Mapping[str, Sequence[Pod]]
+type Daemons = Mapping[str, Sequence[Pod]]
 """The pods that each node has because it is a node."""
 
 

@@ -36,7 +36,7 @@ from rules.text.texts import printable
 
 LIST_ROOT: Final = Path("template")
 """Where a responder list is put to be validated as that of a pod template."""
-_Validate = Callable[[Manifest], DocumentReport]
+type _Validate = Callable[[Manifest], DocumentReport]
 _WITHHELD: Final = "the details are not shown, because they could quote the Secret's value"
 
 

@@ -36,7 +36,7 @@ _is_objects_key = re.compile(r".*(objects|manifests|resources|deploy)", re.IGNOR
 """An OpenShift Template's ``objects``, and a chart's ``extraObjects`` or ``extraDeploy``."""
 _has_wildcard = re.compile(r"""(^|["'])([?*]|[<>]=?\d)|\*["']""").search
 
-Steps = tuple[Step, ...]
+type Steps = tuple[Step, ...]
 
 
 class Responders(NamedTuple):
@@ -67,7 +67,7 @@ class Misspelled(NamedTuple):
     path: Path
 
 
-_Found = Responders | Embedded | Unknown | Misspelled
+type _Found = Responders | Embedded | Unknown | Misspelled
 
 
 class _ChartValues(Manifest):

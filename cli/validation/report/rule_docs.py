@@ -12,7 +12,7 @@ import textwrap
 from collections.abc import Iterator
 from dataclasses import dataclass
 from functools import cache
-from typing import Any, Final, TypeAlias
+from typing import Any, Final
 
 from msgspec import Struct
 
@@ -75,7 +75,7 @@ class RuleDoc(Struct, frozen=True, rename="camel"):
     """The fields that declare this constraint. Empty for other entries."""
 
 
-_Documented: TypeAlias = Rule[Any] | Mutation[Any]
+type _Documented = Rule[Any] | Mutation[Any]
 
 
 @cache

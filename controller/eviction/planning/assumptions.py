@@ -6,7 +6,7 @@ change. So these facts are read again, unless the watch reported the object's de
 
 from collections.abc import Sequence
 from dataclasses import dataclass
-from typing import Final, TypeAlias
+from typing import Final
 
 from controller.eviction.planning import conditions
 from controller.eviction.planning.snapshot import Snapshot
@@ -37,7 +37,7 @@ class NoActiveRequest:
     pod: PodReference
 
 
-Assumption: TypeAlias = PodIsGone | RequestIsInactive | NoActiveRequest
+type Assumption = PodIsGone | RequestIsInactive | NoActiveRequest
 
 _POD_GONE_REASONS: Final = (conditions.POD_DELETED.target_evicted.reason, EVICTION_INVALID)
 _CANCELED_REASON: Final = conditions.CANCELED.failed.reason

@@ -21,7 +21,7 @@ _MODELS: Final[Mapping[str, type[EvictionRequest | Eviction]]] = {
     "EvictionRequest": EvictionRequest,
     "Eviction": Eviction,
 }
-_Target = tuple[str, str]
+type _Target = tuple[str, str]
 
 
 class RestoreDecision(NamedTuple):
