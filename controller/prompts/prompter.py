@@ -75,7 +75,7 @@ class Prompts(AddOn):
 
     async def run(self) -> None:
         """Follow up on the evicted pods for which an earlier leader may have prompted."""
-        holds, time = self._core.waits.holds, self._core.cluster.time
+        holds, time = self._core.wait_checker.holds, self._core.cluster.time
         await holds.informer.catch_up()
         for hold in holds:
             answer = hold.status.workload

@@ -12,7 +12,7 @@ _NODE_BOUND: Final = ("DaemonSet/", "Node/")
 
 async def read_pod(core: AddOnContext, hold: EvictionHold) -> PodOnNode:
     key, uid = Key(hold.metadata.namespace, hold.spec.pod.name), hold.spec.pod.uid
-    inputs = await core.waits.inputs(key, await core.waits.pods.get(key, uid))
+    inputs = await core.wait_checker.inputs(key, await core.wait_checker.pods.get(key, uid))
     entry = core.view.pods.get(key)
     request = core.view.gate_request(key.namespace, uid)
     return PodOnNode(

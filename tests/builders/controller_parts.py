@@ -46,7 +46,7 @@ def add_on_context(cluster: Any, **fields: Any) -> AddOnContext:
     if "writer" not in parts:
         parts["writer"] = Writer(cluster, parts["metrics"], parts["learn"], parts["lead"].leads)
     core = AddOnContext(cluster=cluster, **parts)
-    policies, holds = core.policies, core.waits.holds
+    policies, holds = core.policies, core.wait_checker.holds
     for informer in (
         policies.policies,
         policies.cluster_policies,
@@ -68,8 +68,8 @@ def build_reconciler(
         record=core.record,
         metrics=core.metrics,
         now=now,
-        policy_responders=partial(core.waits.responders, has_surge=False),
-        check_wait=core.waits.attempt,
+        policy_responders=partial(core.wait_checker.responders, has_surge=False),
+        check_wait=core.wait_checker.attempt,
     )
 
 
@@ -83,9 +83,9 @@ def build_evictor(
         metrics=core.metrics,
         record=core.record,
         now=now,
-        termination_cause=partial(termination_cause, core.cluster, nodes=core.waits.nodes),
-        goes_last=core.waits.goes_last,
+        termination_cause=partial(termination_cause, core.cluster, nodes=core.wait_checker.nodes),
+        goes_last=core.wait_checker.goes_last,
         uncached=UncachedCheck(
-            core.cluster, core.view, core.learn[EVICTION_REQUESTS.name], core.waits.nodes
+            core.cluster, core.view, core.learn[EVICTION_REQUESTS.name], core.wait_checker.nodes
         ),
     )

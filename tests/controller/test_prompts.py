@@ -54,8 +54,8 @@ class Leader(Objects):
         self.core = MagicMock(cluster=self)
         self.core.view.pods = Store()
         self.core.view.pods.replace([self._pod(uid) for uid in uids], 1)
-        self.core.waits.holds.informer.catch_up = AsyncMock()
-        self.core.waits.holds.__iter__.return_value = holds
+        self.core.wait_checker.holds.informer.catch_up = AsyncMock()
+        self.core.wait_checker.holds.__iter__.return_value = holds
         self.prompts = Prompts(self.core, is_permitted=is_permitted)
         self.applied, self.failure = [], None
         self.owner_wants(len(uids) + 1)

@@ -128,7 +128,7 @@ def test_new_policy_selects_a_pod_whose_cached_labels_still_lack_its_key():
             cluster.add(POLICIES, "new", {"podSelector": SELECTOR, "wait": {"atMost": "1h"}})
             await asyncio.sleep(0.1)
             assert LONG_KEY not in cached_labels(controller)
-            assert await controller._add_ons[-1]._core.waits.selects(POD)
+            assert await controller._add_ons[-1]._core.wait_checker.selects(POD)
 
     run(scenario)
 
@@ -142,7 +142,7 @@ def test_undecodable_policy_is_logged_once_and_holds_its_pods():
             for _ in range(2):
                 cluster.add(POLICIES, "odd", spec)
                 await asyncio.sleep(1)
-            assert await controller._add_ons[-1]._core.waits.selects(POD)
+            assert await controller._add_ons[-1]._core.wait_checker.selects(POD)
 
     with capture_logs() as logs:
         run(scenario)

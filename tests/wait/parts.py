@@ -83,4 +83,4 @@ def record(uid, phase=Phase.WAITING, workload=WEB, **answer):
 
 
 def core_with(cluster, **waits):
-    return SimpleNamespace(cluster=cluster, waits=SimpleNamespace(**waits))
+    return SimpleNamespace(cluster=cluster, wait_checker=SimpleNamespace(**waits))

@@ -52,11 +52,11 @@ from webhook.gate.decision import (
     WaitState,
     classify_pod,
 )
-from webhook.gate.findings import (
+from webhook.gate.gathered import (
     HELD_STATES,
     EarlierCall,
     EvictionCall,
-    Findings,
+    GatheredState,
     earlier_calls,
     is_left_to_caller,
     may_be_out_of_service,
@@ -100,14 +100,14 @@ class Gatherer:
         self._pdbs = pdbs
         self._replacements = replacements
 
-    def from_caches(self, call: EvictionCall) -> Findings | None:
+    def from_caches(self, call: EvictionCall) -> GatheredState | None:
         """Answer without the pod: for Usher's evictor if no policy applies, and most retries."""
         if call.is_from_upstream_evictor:
             return None
         may_wait = self._may_wait(call.namespace)
         if call.caller is CallerKind.EVICTOR:
             needs_pod = may_wait or self._replacements.may_deny_valid_list(call)
-            return None if needs_pod else Findings(ClassifiedPod(PodState.UNKNOWN))
+            return None if needs_pod else GatheredState(ClassifiedPod(PodState.UNKNOWN))
         held = self._held_in_cache(call)
         if held is None or (own := held.progress.own) is None:
             return None
@@ -116,7 +116,9 @@ class Gatherer:
             return None
         return held if can_skip_pod_lookup(own, call.now, call.user.name) else None
 
-    def from_cached_pod(self, call: EvictionCall, target: PodToEvict | None) -> Findings | None:
+    def from_cached_pod(
+        self, call: EvictionCall, target: PodToEvict | None
+    ) -> GatheredState | None:
         """Answer for a pod that nothing protects."""
         if call.is_from_upstream_evictor:  # a pause holds it for any pod
             return None
@@ -127,11 +129,11 @@ class Gatherer:
         if self._may_be_protected_by_now(call, target):
             return None
         if target is None or found.state in _ENDED_STATES:
-            return Findings(found)
+            return GatheredState(found)
         if found.state is not PodState.PLAIN or self._replacements.predict(call, target):
             return None
         needs_no_slot = not self._is_queued(call) or self._pdbs.is_known_unshared(key[0], target)
-        return Findings(found) if needs_no_slot else None
+        return GatheredState(found) if needs_no_slot else None
 
     async def prefetch(self, namespace: str, name: str, now: datetime) -> None:
         """Cache the node of a held pod, and the policies if their watch fails."""
@@ -143,29 +145,29 @@ class Gatherer:
             ]
             await asyncio.gather(self._policies.read_wait_policies(namespace), *nodes)
 
-    async def from_cluster(self, call: EvictionCall, cached: PodToEvict | None) -> Findings:
+    async def from_cluster(self, call: EvictionCall, cached: PodToEvict | None) -> GatheredState:
         """Answer for any pod. Raises ClusterLookupError."""
         try:
             with CallReads() as reads:
-                findings = await self._assess(call, reads, cached)
-                needs_more = needs_uncached_read(call, findings, self._earlier_calls(call)) or (
-                    not findings.is_held and self._may_be_protected_by_now(call, cached)
+                gathered = await self._assess(call, reads, cached)
+                needs_more = needs_uncached_read(call, gathered, self._earlier_calls(call)) or (
+                    not gathered.is_held and self._may_be_protected_by_now(call, cached)
                 )
                 if needs_more and is_enforced(call, self._settings):
-                    return await self._read_uncached(call, reads, findings)
+                    return await self._read_uncached(call, reads, gathered)
         except ClusterFailure as failure:
             raise ClusterLookupError(failure.explanation) from failure
         except DecodeError as failure:
             raise ClusterLookupError(str(failure)) from failure
-        return findings
+        return gathered
 
-    async def await_workload_answer(self, call: EvictionCall, findings: Findings) -> bool:
+    async def await_workload_answer(self, call: EvictionCall, gathered: GatheredState) -> bool:
         """Briefly wait for the leader's answer to a pod's first call. Return whether it came.
 
         Otherwise ``keepAvailable`` would cost every pod a retry, even if its workload has room.
         """
-        hold = findings.hold
-        if hold is None or hold.is_open or not findings.wait.awaits_workload:
+        hold = gathered.hold
+        if hold is None or hold.is_open or not gathered.wait.awaits_workload:
             return False
         holds, key = self._cache.holds, Key(call.namespace, hold.metadata.name)
         deadline = monotonic() + _ANSWER_SECONDS
@@ -175,7 +177,7 @@ class Gatherer:
             await asyncio.sleep(_ANSWER_POLL_SECONDS)
         return False
 
-    def after_failure(self, call: EvictionCall, failure: Exception) -> Findings:
+    def after_failure(self, call: EvictionCall, failure: Exception) -> GatheredState:
         """Hold the call: under ``failurePolicy: Ignore``, an HTTP error would admit it."""
         if isinstance(failure, WriteError):
             found = ClassifiedPod(PodState.UNRECORDED, problem=str(failure))
@@ -188,7 +190,7 @@ class Gatherer:
             found = ClassifiedPod(PodState.UNKNOWN, problem=problem)
         else:
             found = ClassifiedPod(PodState.UNKNOWN, problem=messages.UNKNOWN)
-        return Findings(found, wait_state=WaitState.UNKNOWN)
+        return GatheredState(found, wait_state=WaitState.UNKNOWN)
 
     def _trusted_since(self, call: EvictionCall) -> datetime | None:
         """A call that began before a jump back has a time that no record can be compared with."""
@@ -219,19 +221,19 @@ class Gatherer:
         is_for_another_pod = call.precondition_uid not in ("", cached.pod.uid)
         return is_for_another_pod or self._may_wait(call.namespace)
 
-    def _held_in_cache(self, call: EvictionCall) -> Findings | None:
+    def _held_in_cache(self, call: EvictionCall) -> GatheredState | None:
         """Return the hold for responders that the caches show. It may be a predecessor's."""
         cached = self._cache.eviction_in_progress(call.namespace, call.name, call.precondition_uid)
         if cached is None or call.is_from_descheduler or cached.own.has_offer:
             return None
         hold = self._cache.holds.get(call.namespace, cached.own.pod.uid)
         is_held = cached.progress.state in HELD_STATES and not (hold and hold.is_overridden)
-        return Findings(ClassifiedPod(PodState.GUARDED), cached.progress) if is_held else None
+        return GatheredState(ClassifiedPod(PodState.GUARDED), cached.progress) if is_held else None
 
     async def _read_uncached(
-        self, call: EvictionCall, reads: CallReads, cached: Findings
-    ) -> Findings:
-        """Assess the pod again. The findings for the ``cached`` pod say what else to read now."""
+        self, call: EvictionCall, reads: CallReads, cached: GatheredState
+    ) -> GatheredState:
+        """Assess the pod again. The state of the ``cached`` pod says what else to read now."""
         if _is_held_by_pause(call, cached):
             self._read_pause(reads)
         if cached.hold and _may_have_to_wait(cached) and not cached.wait.holds:
@@ -247,16 +249,18 @@ class Gatherer:
         if eviction:
             await eviction
         if await self._is_retry_for_replaced_pod(call, reads, target, tolerations):
-            return Findings(ClassifiedPod(PodState.REPLACED))
-        findings = await self._assess(call, reads, target, is_final=True)
-        pause = await self._read_pause(reads) if _is_held_by_pause(call, findings) else None
+            return GatheredState(ClassifiedPod(PodState.REPLACED))
+        gathered = await self._assess(call, reads, target, is_final=True)
+        pause = await self._read_pause(reads) if _is_held_by_pause(call, gathered) else None
         if pause is not None:
             paused = ClassifiedPod(PodState.PAUSED, problem=messages.paused_message(pause))
-            return findings._replace(found=paused)
-        is_free = findings.wait_state is not WaitState.HOLDS
-        if call.is_from_upstream_evictor and is_free and is_left_to_caller(findings.progress):
-            return Findings(ClassifiedPod(PodState.AWAITS_RETRY, problem=AWAITING_RETRY_MESSAGE))
-        return findings
+            return gathered._replace(found=paused)
+        is_free = gathered.wait_state is not WaitState.HOLDS
+        if call.is_from_upstream_evictor and is_free and is_left_to_caller(gathered.progress):
+            return GatheredState(
+                ClassifiedPod(PodState.AWAITS_RETRY, problem=AWAITING_RETRY_MESSAGE)
+            )
+        return gathered
 
     async def _is_retry_for_replaced_pod(
         self,
@@ -285,30 +289,30 @@ class Gatherer:
         target: PodToEvict | None,
         *,
         is_final: bool = False,
-    ) -> Findings:
+    ) -> GatheredState:
         """A denied replacement holds the pod before any clock or responder starts."""
-        findings = await self._assess_protection(call, reads, target, is_final=is_final)
-        if (pod := findings.target) is None:
-            return findings
+        gathered = await self._assess_protection(call, reads, target, is_final=is_final)
+        if (pod := gathered.target) is None:
+            return gathered
         if not (denial := await self._replacements.denial_message(call, pod)):
-            return findings
-        hold = self._cache.hold_of(call.namespace, findings.pod(call.name), pod.node, None)
+            return gathered
+        hold = self._cache.hold_of(call.namespace, gathered.pod(call.name), pod.node, None)
         inputs = HoldInputs(None, replacement_denial=denial)
         if not (wait := decide_hold(hold, inputs, call.now)).holds:
-            return findings
-        return findings._replace(hold=hold, inputs=inputs, wait=wait, wait_state=WaitState.HOLDS)
+            return gathered
+        return gathered._replace(hold=hold, inputs=inputs, wait=wait, wait_state=WaitState.HOLDS)
 
     async def _assess_protection(
         self, call: EvictionCall, reads: CallReads, target: PodToEvict | None, *, is_final: bool
-    ) -> Findings:
+    ) -> GatheredState:
         found = classify_pod(target, call.precondition_uid, self._settings.mode, call.now)
         if target is None or found.state in _ENDED_STATES:
-            return Findings(found)
+            return GatheredState(found)
         known = await self._read_policies(call, reads)
         policies, warning = known.selecting(target.labels), _policy_warning(known.failure)
-        findings = Findings(found, target=target, is_selected=bool(policies), warning=warning)
+        gathered = GatheredState(found, target=target, is_selected=bool(policies), warning=warning)
         if not is_at_work(target):
-            return findings
+            return gathered
         # The gate does the wait responder's work itself.
         if [each.name for each in found.responders] == [WAIT_RESPONDER]:
             found = found._replace(state=PodState.PLAIN)
@@ -323,21 +327,21 @@ class Gatherer:
         await reads.once(("outcome", pod.uid), self._cache.confirm_outcome, call.namespace, pod)
         sync_problem = self._cache.not_ready_reason()
         progress = self._cache.progress(call.namespace, pod)
-        findings = findings._replace(found=found, progress=progress)
-        findings = await self._with_hold(call, reads, findings, target, policies, is_final=is_final)
-        if findings.wait_state is not WaitState.OVERRIDDEN:
-            known.require_current(findings.wait)
-        if answer.awaits_neighbors and findings.wait.holds and not progress.is_requested:
+        gathered = gathered._replace(found=found, progress=progress)
+        gathered = await self._with_hold(call, reads, gathered, target, policies, is_final=is_final)
+        if gathered.wait_state is not WaitState.OVERRIDDEN:
+            known.require_current(gathered.wait)
+        if answer.awaits_neighbors and gathered.wait.holds and not progress.is_requested:
             may_need_slot = False  # its retries would list the pods of its PDB all through the wait
-        if findings.wait.surge_until and found.state is PodState.PLAIN:
+        if gathered.wait.surge_until and found.state is PodState.PLAIN:
             found = ClassifiedPod(PodState.GUARDED, (SURGE,))
-            findings = findings._replace(found=found)
+            gathered = gathered._replace(found=found)
         elif may_need_slot and (pdb := await read_pdb()):
             found = found._replace(state=PodState.GUARDED)
-            findings = findings._replace(found=found, shared_pdb=pdb)
+            gathered = gathered._replace(found=found, shared_pdb=pdb)
         if sync_problem and (found.state is PodState.GUARDED or policies):
             raise ClusterLookupError(sync_problem)
-        return findings
+        return gathered
 
     async def _read_policies(self, call: EvictionCall, reads: CallReads) -> WaitPolicies:
         if (cached := self._policies.wait_policies(call.namespace)) is not None:
@@ -351,7 +355,7 @@ class Gatherer:
         return reads.once(("hold", hold.metadata.name), self._cache.holds.refresh, hold)
 
     def _refresh_eviction(
-        self, call: EvictionCall, reads: CallReads, cached: Findings
+        self, call: EvictionCall, reads: CallReads, cached: GatheredState
     ) -> asyncio.Task[None] | None:
         """Responders that have finished count only while their Eviction has not been canceled."""
         eviction = cached.progress.eviction
@@ -378,16 +382,16 @@ class Gatherer:
         self,
         call: EvictionCall,
         reads: CallReads,
-        findings: Findings,
+        gathered: GatheredState,
         target: PodToEvict,
         policies: tuple[AnyPolicy, ...],
         *,
         is_final: bool,
-    ) -> Findings:
+    ) -> GatheredState:
         """Add the pod's record and what its policies say. ``is_final`` may release the pod."""
-        progress, settings = findings.progress, self._settings
+        progress, settings = gathered.progress, self._settings
         eviction = progress.eviction if policies else None
-        hold = self._cache.hold_of(call.namespace, findings.pod(call.name), target.node, eviction)
+        hold = self._cache.hold_of(call.namespace, gathered.pod(call.name), target.node, eviction)
         if policies and self._cache.holds.is_stale:
             self._read_node(call, reads, target.node)  # beside the record, in case it is needed
             hold = await self._read_hold(reads, hold)
@@ -398,11 +402,11 @@ class Gatherer:
             cap=settings.wait_limit,
             has_probes=settings.wait_probes,
             trusted_since=self._trusted_since(call),
-            is_disrupted=may_be_out_of_service(findings.found, progress),
+            is_disrupted=may_be_out_of_service(gathered.found, progress),
             has_surge_ended=has_surge_ended(progress.eviction),
         )
         wait = decide_hold(hold, inputs, call.now)
-        if _may_have_to_wait(findings._replace(hold=hold, wait=wait)):
+        if _may_have_to_wait(gathered._replace(hold=hold, wait=wait)):
             inputs = inputs._replace(node=await self._read_node(call, reads, target.node))
             if is_final and not decide_hold(hold, inputs, call.now).holds:
                 hold = await self._read_hold(reads, hold)  # `--withdraw` may have reset its clock
@@ -416,7 +420,7 @@ class Gatherer:
             state = WaitState.HOLDS
         else:
             state = WaitState.CLEAR
-        return findings._replace(hold=hold, inputs=inputs, wait=wait, wait_state=state)
+        return gathered._replace(hold=hold, inputs=inputs, wait=wait, wait_state=state)
 
 
 def _policy_warning(failure: ClusterFailure | None) -> str:
@@ -425,24 +429,24 @@ def _policy_warning(failure: ClusterFailure | None) -> str:
     return f"Usher's gate applies the policies that it last read: {failure.explanation}"
 
 
-def _may_have_to_wait(findings: Findings) -> bool:
+def _may_have_to_wait(gathered: GatheredState) -> bool:
     """Whether a policy's condition is or was unmet, so that the node and the record matter."""
-    is_stored = findings.hold is not None and findings.hold.is_stored
-    return findings.is_selected and (is_stored or bool(findings.wait.reason))
+    is_stored = gathered.hold is not None and gathered.hold.is_stored
+    return gathered.is_selected and (is_stored or bool(gathered.wait.reason))
 
 
-def _is_held_by_pause(call: EvictionCall, findings: Findings) -> bool:
+def _is_held_by_pause(call: EvictionCall, gathered: GatheredState) -> bool:
     """Whether a pause holds a call that no policy or responder holds already."""
-    target = findings.target
+    target = gathered.target
     if target is None:
         return False
     if call.is_from_upstream_evictor:  # Usher's own evictor evicts no pod during a pause
-        return findings.wait_state is not WaitState.HOLDS
-    if findings.is_held:
+        return gathered.wait_state is not WaitState.HOLDS
+    if gathered.is_held:
         return False
-    if findings.is_selected:
+    if gathered.is_selected:
         return is_at_work(target)
-    return findings.is_protected and target.is_running
+    return gathered.is_protected and target.is_running
 
 
 def is_enforced(call: EvictionCall, settings: WebhookSettings) -> bool:

@@ -19,7 +19,7 @@ from rules.model.facts import PodToEvict
 from rules.model.policies import AnyPolicy
 from rules.rule_parts.mutation import ApiMode
 from webhook.gate import messages
-from webhook.gate.findings import EvictionCall
+from webhook.gate.gathered import EvictionCall
 from webhook.gate.pod_webhook import PodWebhookReader
 
 

@@ -39,7 +39,7 @@ class AutoscalerAddOn(AddOn):
     def __init__(self, installation: Installation, core: AddOnContext) -> None:
         self._core = core
         self._installation = installation
-        self._holds = core.waits.holds
+        self._holds = core.wait_checker.holds
         self._nodes = NodeMarker(core)
         self._marked: set[str] = set()
         """The nodes that may have Usher's marks. No others are read."""

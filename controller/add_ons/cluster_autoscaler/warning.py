@@ -18,15 +18,15 @@ class AutoscalerWarningAddOn(AddOn):
         self._core = core
         self._can_pause = can_pause
         self.handlers = {_WORK_ITEM_KIND: self._warn}
-        core.waits.holds.listeners.append(self._hold_changed)
+        core.wait_checker.holds.listeners.append(self._hold_changed)
 
     def _hold_changed(self, key: Key) -> None:
-        hold = self._core.waits.holds.get(*key)
+        hold = self._core.wait_checker.holds.get(*key)
         if hold and is_scale_down_denied(hold):
             self._core.enqueue(WorkItem(_WORK_ITEM_KIND, key, key.name), 0)
 
     async def _warn(self, item: WorkItem) -> None:
-        if (hold := self._core.waits.holds.get(*item.key)) is None:
+        if (hold := self._core.wait_checker.holds.get(*item.key)) is None:
             return
         if (pod := await read_pod(self._core, hold)).is_node_bound:
             return

@@ -61,7 +61,7 @@ class GateAddOn(AddOn):
 
     def on_pod_event(self, document: Encoded) -> None:
         """Review a pod's hold. This sees annotations too, which the pod cache drops."""
-        if len(self._core.waits.holds.informer.store):
+        if len(self._core.wait_checker.holds.informer.store):
             metadata = decode_metadata(document)
             self._holds.enqueue_pod(metadata.namespace, metadata.uid)
 

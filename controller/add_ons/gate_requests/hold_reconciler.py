@@ -38,11 +38,11 @@ class HoldReconciler:
         """Create a reconciler that counts each wait that it gives up in ``withdrawals``."""
         self._patience = patience
         self._core = core
-        self._waits = core.waits
-        self._holds = core.waits.holds
+        self._wait_checker = core.wait_checker
+        self._holds = core.wait_checker.holds
         self._withdrawals = withdrawals
         self._holds.listeners.append(lambda key: self._enqueue(*key))
-        self._waits.replacements.listeners.append(self._replacement_changed)
+        self._wait_checker.replacements.listeners.append(self._replacement_changed)
 
     async def enqueue_all(self) -> None:
         await self._holds.informer.synced.wait()
@@ -58,7 +58,7 @@ class HoldReconciler:
 
     def _replacement_changed(self, namespace: str, uid: str) -> None:
         hold = self._holds.get(namespace, uid)
-        if hold and self._waits.stopped_command(hold):
+        if hold and self._wait_checker.stopped_command(hold):
             self._enqueue(namespace, uid)
 
     def _enqueue(self, namespace: str, uid: str) -> None:
@@ -81,7 +81,7 @@ class HoldReconciler:
             request = self._unrecorded_request(namespace, uid)
             if request is None or request.spec.target.pod is None:
                 return None
-            hold = self._waits.hold_of(Key(namespace, request.spec.target.pod.name), uid)
+            hold = self._wait_checker.hold_of(Key(namespace, request.spec.target.pod.name), uid)
         # The node is read after the record, so a cordon that the record shows is never missed.
         seen, time = await self._observe(hold), self._core.cluster.time
         patience = self._patience if time.is_settled or not self._patience else timedelta.max
@@ -89,14 +89,17 @@ class HoldReconciler:
         with suppress(Conflict, NotFound):  # the watch is about to report the change
             if new is None:
                 await self._remove(hold)
-            elif hold.status.phase == Phase.NONE and not await self._waits.is_still_requested(hold):
+            elif (
+                hold.status.phase == Phase.NONE
+                and not await self._wait_checker.is_still_requested(hold)
+            ):
                 return None
             elif new != hold or not hold.is_stored:
                 await self._holds.write(new)
             if given_up:
                 self._withdrawals.labels(given_up.cause).inc()
                 pod = pod_reference(namespace, hold.spec.pod)
-                self._waits.events.withdrawn(given_up.reason, [pod])
+                self._wait_checker.events.withdrawn(given_up.reason, [pod])
         if new is None:
             return None
         return _FREQUENT_REVIEW if is_followed or _may_end_soon(new) else _RARE_REVIEW
@@ -109,9 +112,9 @@ class HoldReconciler:
         hold = self._holds.get(namespace, uid)
         if not (hold and hold.is_waiting and self._core.is_standing_down()):
             return False
-        if not any(map(needs_no_retry, self._waits.open_requests(namespace, uid))):
+        if not any(map(needs_no_retry, self._wait_checker.open_requests(namespace, uid))):
             return False
-        await self._waits.attempt(Key(namespace, hold.spec.pod.name), uid)
+        await self._wait_checker.attempt(Key(namespace, hold.spec.pod.name), uid)
         return True
 
     async def _observe(self, hold: EvictionHold) -> Observation:
@@ -119,7 +122,7 @@ class HoldReconciler:
         key = Key(namespace, hold.spec.pod.name)
         if hold.status.phase == Phase.GONE or await self._is_leaving(key, uid):
             return Observation(is_leaving=True)
-        is_requested = any(map(needs_no_retry, self._waits.open_requests(namespace, uid)))
+        is_requested = any(map(needs_no_retry, self._wait_checker.open_requests(namespace, uid)))
         inputs = HoldInputs(None) if is_requested else await self._read_inputs(key, hold)
         gate_request = self._core.view.gate_request(namespace, uid)
         return Observation(
@@ -127,14 +130,14 @@ class HoldReconciler:
             requests=self._open_requests(namespace, uid),
             is_withdrawn=gate_request is not None and not is_open(gate_request),
             is_usher_paused=self._core.lead.pause is not None,
-            stopped_command=self._waits.stopped_command(hold),
+            stopped_command=self._wait_checker.stopped_command(hold),
         )
 
     def _open_requests(self, namespace: str, uid: str) -> OpenRequests | None:
-        requests = partial(self._waits.open_requests, namespace, uid)
+        requests = partial(self._wait_checker.open_requests, namespace, uid)
         if (first := next(requests(), None)) is None:
             return None
-        eviction = self._waits.unfinished_eviction(namespace, uid)
+        eviction = self._wait_checker.unfinished_eviction(namespace, uid)
         # An Eviction answers for all active requests, and a queued request would be the first.
         deciding = [first] if eviction else requests()
         awaits = any(awaits_responders(each, eviction) for each in deciding)
@@ -146,18 +149,18 @@ class HoldReconciler:
     async def _is_leaving(self, key: Key, uid: str) -> bool:
         pods = self._core.view.pods
         if (pod := pods.get(key)) is None or pod.uid != uid:  # gone, or too new for the cache
-            return pods.was_deleted(uid) or await self._waits.pods.read(key, uid) is None
+            return pods.was_deleted(uid) or await self._wait_checker.pods.read(key, uid) is None
         return pod.value.health.is_deleted or pod.value.health.phase in TERMINAL_PHASES
 
     async def _read_inputs(self, key: Key, hold: EvictionHold) -> HoldInputs:
         node, clocks = await self._read_node(hold), hold.status.clocks
         if not (clocks.policies or clocks.start_time):
             return HoldInputs(None, node)
-        pod = await self._waits.pods.get(key, hold.spec.pod.uid)
-        return (await self._waits.inputs(key, pod, node))._replace(node=node)
+        pod = await self._wait_checker.pods.get(key, hold.spec.pod.uid)
+        return (await self._wait_checker.inputs(key, pod, node))._replace(node=node)
 
     async def _read_node(self, hold: EvictionHold) -> NodeState:
-        nodes, now = self._waits.nodes, self._core.cluster.time.now()
+        nodes, now = self._wait_checker.nodes, self._core.cluster.time.now()
         node = await nodes.get(hold.spec.node, now)
         if _ends_with_uncordon(hold) and node.drain is NodeDrainState.NONE:
             return await nodes.read(hold.spec.node)  # the cached node may predate the cordon

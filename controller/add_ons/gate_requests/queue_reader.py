@@ -75,7 +75,7 @@ class QueueReader:
         self._core = core
         self._pdbs = pdbs
         self._outlooks = SurgeOutlookReader(core.cluster)
-        self._waits: TTLCache[PodId, WaitDecision] = TTLCache(
+        self._wait_checker: TTLCache[PodId, WaitDecision] = TTLCache(
             _MAX_CACHED_WAITS, _WAIT_CACHE_SECONDS, monotonic
         )
         """By the pod's namespace and UID."""
@@ -87,7 +87,7 @@ class QueueReader:
         pods = [build_cache_entry(each, read_pod(each, mode)) for each in found if each]
         nodes = {}
         for name in sorted({pod.value.health.node for pod in pods}):
-            node = nodes[name] = await self._core.waits.nodes.read(name)
+            node = nodes[name] = await self._core.wait_checker.nodes.read(name)
             if node.read_error:
                 raise ClusterFailure(f"cannot read node {name}: {node.read_error}")
         pdbs = await read_pdbs(cluster, namespace)
@@ -155,25 +155,25 @@ class QueueReader:
         if (pod := request.spec.target.pod) is None:
             return NOT_HELD
         if not is_queued(request):
-            hold = self._core.waits.holds.get(request.metadata.namespace, pod.uid)
+            hold = self._core.wait_checker.holds.get(request.metadata.namespace, pod.uid)
             if hold and hold.is_waiting:
                 return WaitDecision(hold.status.reason, hold.status.limit_time)
         if request.spec.requester == GATE_REQUESTER or not is_queued(request):
             return NOT_HELD
         # A blocked request is not granted in this pass, so a recent decision is good enough.
         target = PodId(request.metadata.namespace, pod.uid)
-        decision = (self._waits if queued_reason(request) else checked).get(target)
+        decision = (self._wait_checker if queued_reason(request) else checked).get(target)
         if decision is None:
             key = Key(request.metadata.namespace, pod.name)
-            decision = await self._core.waits.check(key, pod.uid)
-            self._waits[target] = checked[target] = decision
+            decision = await self._core.wait_checker.check(key, pod.uid)
+            self._wait_checker[target] = checked[target] = decision
         # A command queues only pods under a PDB, to which `keepAvailable` usually leaves them.
-        hold = self._core.waits.holds.get(request.metadata.namespace, pod.uid)
+        hold = self._core.wait_checker.holds.get(request.metadata.namespace, pod.uid)
         takes_turns = hold is not None and hold.status.workload.takes_turns
         return NOT_HELD if decision.awaits_workload and not takes_turns else decision
 
     async def _read_node(self, name: str) -> NodeState:
-        if not (node := await self._core.waits.nodes.get_for_drain(name)).is_known:
+        if not (node := await self._core.wait_checker.nodes.get_for_drain(name)).is_known:
             _log.warning("cannot read the node of a held pod", node=name)
         return node
 
@@ -184,7 +184,7 @@ class QueueReader:
             return False
         node = nodes.get(pod.value.health.node, NodeState())
         with suppress(DecodeError):  # one pod must not stop the namespace's queue
-            tolerations = await self._core.waits.tolerations_on(node, pod.key, pod.uid)
+            tolerations = await self._core.wait_checker.tolerations_on(node, pod.key, pod.uid)
             return node.is_drained_for(tolerations)
         return False
 
@@ -262,7 +262,7 @@ class QueueReader:
         }
 
     def _active_turn(self, pod: Entry[PodCacheEntry]) -> ActiveResponder | None:
-        eviction = self._core.waits.unfinished_eviction(pod.key.namespace, pod.uid)
+        eviction = self._core.wait_checker.unfinished_eviction(pod.key.namespace, pod.uid)
         return find_active_responder(eviction.status) if eviction else None
 
 

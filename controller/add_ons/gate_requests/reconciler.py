@@ -52,7 +52,7 @@ class GateReconciler:
         self._events = HoldEvents(core.record)
         self.counter = withdrawals_counter(core.metrics.registry)
         self._enqueue = core.enqueue
-        self._nodes = core.waits.nodes
+        self._nodes = core.wait_checker.nodes
 
     @property
     def handlers(self) -> Mapping[str, Handler]:

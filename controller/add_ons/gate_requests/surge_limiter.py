@@ -70,7 +70,7 @@ class SurgeLimiter:
         surge_obstacles: Mapping[str, str],
     ) -> None:
         """Keep the wait for other surges or a call out of ``atMost``. Raises ClusterFailure."""
-        holds, now = self._core.waits.holds, self._core.cluster.time.now()
+        holds, now = self._core.wait_checker.holds, self._core.cluster.time.now()
         granted = {e.request.metadata.name for e in updates if e.action is QueueAction.GRANT}
         for each in state.held:
             metadata, pdbs = each.request.metadata, state.budgets or ()
@@ -100,7 +100,7 @@ class SurgeLimiter:
         pod = cached_target_pod(self._core.view, request)
         if pod is None or pod.value.health.is_deleted:
             return False
-        hold = self._core.waits.holds.get(pod.key.namespace, pod.uid)
+        hold = self._core.wait_checker.holds.get(pod.key.namespace, pod.uid)
         if hold and _may_be_surged(hold):
             return True
         responders = to_eviction_candidate(pod, self._core.cluster.time.now()).responders
@@ -109,7 +109,7 @@ class SurgeLimiter:
     def _is_running(self, request: EvictionRequest) -> bool:
         """Under a PDB, a surge can wait without a limit, and the node's other pods must not."""
         namespace, now = request.metadata.namespace, self._core.cluster.time.now()
-        eviction = self._core.waits.unfinished_eviction(namespace, target_uid(request))
+        eviction = self._core.wait_checker.unfinished_eviction(namespace, target_uid(request))
         if eviction is None:
             return awaits_responders(request, None)
         start = eviction.metadata.creation_timestamp or now

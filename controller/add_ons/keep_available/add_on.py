@@ -94,18 +94,18 @@ class AvailabilityAddOn(AddOn):
         self.handlers = {_WORK_ITEM_KIND: self._reconcile}
         self._core = core
         self._has_surge = has_surge
-        self._holds = core.waits.holds
+        self._holds = core.wait_checker.holds
         self._index = WorkloadIndex(core.view.pods)
         self._records: defaultdict[Key, set[str]] = defaultdict(set)
         """The names of the records that concern each workload."""
         self._turns: dict[Key, WorkloadTurn] = {}
         self._places: defaultdict[Key, Places] = defaultdict(Places)
-        self._tied = TiedPods(core.cluster, core.waits.nodes, core.view.pods)
+        self._tied = TiedPods(core.cluster, core.wait_checker.nodes, core.view.pods)
         self._neighbors = Neighbors(core, self._tied)
         self._shared_pdbs = SharedPdbs(core)
         self._unready = UnreadyTimes(core.cluster)
         self._owners = OwnerSizes(core, self._scaled_objects)
-        self._causes = Causes(core.waits, self._index, self._owners, prompts)
+        self._causes = Causes(core.wait_checker, self._index, self._owners, prompts)
         self._is_running = False
         self._holds.listeners.append(self._hold_changed)
 
@@ -126,7 +126,7 @@ class AvailabilityAddOn(AddOn):
         self._index.follow(())
 
     def on_pod_event(self, document: Encoded) -> None:
-        self._core.waits.causes.on_pod_event(document)
+        self._core.wait_checker.causes.on_pod_event(document)
 
     def pod_changed(self, change: Change[PodCacheEntry]) -> None:
         old, new = change
@@ -321,7 +321,7 @@ class AvailabilityAddOn(AddOn):
         listed = await read_workload_pods(self._core, key, cached.replicas)
         replicas = [pod for pod in listed if is_replica(pod.entry)]
         details, now = [pod.details for pod in replicas], self._core.cluster.time.now()
-        doubtful = await self._core.waits.newly_ready.find_doubtful(details, now)
+        doubtful = await self._core.wait_checker.newly_ready.find_doubtful(details, now)
         entries = [pod.entry for pod in replicas]
         sizes = self._sizes(key, entries)
         if sizes.rests_on_scale and not (is_for_only_pod or cached.sizes.rests_on_scale):
@@ -357,7 +357,7 @@ class AvailabilityAddOn(AddOn):
             departed=self._index.missing(key),
             recorded=self._recorded_size(key, pods, self._holds_of(key)),
             scale=self._owners.answer(key),
-            without_surge=self._core.waits.sizes_without_surge.get(key),
+            without_surge=self._core.wait_checker.sizes_without_surge.get(key),
         )
 
     def _recorded_size(self, key: Key, pods: Sequence[CachedPod], holds: list[EvictionHold]) -> int:
@@ -404,7 +404,7 @@ class AvailabilityAddOn(AddOn):
         return holds
 
     async def _read_inputs(self, hold: EvictionHold) -> HoldInputs:
-        waits, key = self._core.waits, Key(hold.metadata.namespace, hold.spec.pod.name)
+        waits, key = self._core.wait_checker, Key(hold.metadata.namespace, hold.spec.pod.name)
         pod = await waits.pods.get(key, hold.spec.pod.uid) if hold.is_open else None
         return await waits.inputs(key, pod)
 
@@ -414,14 +414,14 @@ class AvailabilityAddOn(AddOn):
         return Replica(pod.key.name, pod.uid, is_available, template_of(pod), since, is_doubtful)
 
     def _is_leaving(self, pod: CachedPod) -> bool:
-        namespace, waits = pod.key.namespace, self._core.waits
+        namespace, waits = pod.key.namespace, self._core.wait_checker
         if pod.value.health.is_deleted or waits.has_disruption_started(namespace, pod.uid):
             return True
         return self._is_replaced_by_surge(pod) and self._may_have_begun_surge(pod)
 
     def _may_have_begun_surge(self, pod: CachedPod) -> bool:
         """A replacement can outlast the Eviction in which surge has started it."""
-        waits = self._core.waits
+        waits = self._core.wait_checker
         if self._has_replacement(pod) or not waits.replacements.is_complete:
             return True
         eviction = waits.unfinished_eviction(pod.key.namespace, pod.uid)
@@ -429,12 +429,12 @@ class AvailabilityAddOn(AddOn):
 
     def _has_replacement(self, pod: CachedPod) -> bool:
         """One that has just become surplus counts too, so that it is not taken for a replica."""
-        surge = self._core.waits.replacements.of(workload_key(pod))
+        surge = self._core.wait_checker.replacements.of(workload_key(pod))
         return pod.uid in surge.replaced or (bool(surge.surplus) and pod.uid not in surge.surplus)
 
     def _is_removed_by_surge(self, pod: CachedPod) -> bool:
         """Whether the workload lacks no pod without this one."""
-        surplus = self._core.waits.replacements.of(workload_key(pod)).surplus
+        surplus = self._core.wait_checker.replacements.of(workload_key(pod)).surplus
         return pod.uid in surplus or self._is_replaced_by_surge(pod)
 
     def _is_surged(self, pod: CachedPod) -> bool:
@@ -442,7 +442,7 @@ class AvailabilityAddOn(AddOn):
         hold = self._holds.get(pod.key.namespace, pod.uid)
         if hold is None:
             return False
-        is_only_pod = self._core.waits.sizes_without_surge.get(workload_key(pod)) == 1
+        is_only_pod = self._core.wait_checker.sizes_without_surge.get(workload_key(pod)) == 1
         return hold.status.workload.is_surged or (is_only_pod and self._has_replacement(pod))
 
     def _is_replaced_by_surge(self, pod: CachedPod) -> bool:
@@ -450,7 +450,7 @@ class AvailabilityAddOn(AddOn):
         if not self._is_surged(pod):
             return False
         key = workload_key(pod)
-        without_surge = self._core.waits.sizes_without_surge.get(key)
+        without_surge = self._core.wait_checker.sizes_without_surge.get(key)
         return not wants_several(self._owners.answer(key), without_surge)
 
     def _applicant(
@@ -529,7 +529,9 @@ class AvailabilityAddOn(AddOn):
         is_surged = answer.protection is Protection.SURGE  # surge has its own Events
         if goes_last or (answer.problem and has_new_problem and not is_surged):
             pod = pod_reference(after.metadata.namespace, after.spec.pod)
-            self._core.waits.events.held(f"The eviction is held: {after.status.reason}.", pod)
+            self._core.wait_checker.events.held(
+                f"The eviction is held: {after.status.reason}.", pod
+            )
 
 
 def _awaits_turn(hold: EvictionHold) -> bool:

@@ -26,7 +26,7 @@ class Neighbors:
     def __init__(self, core: AddOnContext, tied: TiedPods) -> None:
         self._core = core
         self._tied = tied
-        self._holds = core.waits.holds
+        self._holds = core.wait_checker.holds
         self._called: set[Key] = set()
         """The keys of the open records whose pods exist. A copied record stands for no call."""
         self._arrivals: TTLCache[str, None] = TTLCache(_MAX_NODES, _ARRIVAL_SECONDS, monotonic)

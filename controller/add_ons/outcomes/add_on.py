@@ -84,7 +84,7 @@ class OutcomeAddOn(AddOn):
             self._unreported.clear()
 
     def on_pod_event(self, document: Encoded) -> None:
-        holds = self._core.waits.holds
+        holds = self._core.wait_checker.holds
         if not (len(holds.informer.store) or self._failed):
             return
         metadata = decode_metadata(document)
@@ -113,8 +113,8 @@ class OutcomeAddOn(AddOn):
         health = new.value.health if new else old.value.health._replace(is_deleted=True)
         conditions = last_seen.conditions if last_seen else ()
         cause = departure_cause(health.phase, conditions, is_deleted=health.is_deleted)
-        hold = self._core.waits.holds.get(*pod)
-        unfinished = self._core.waits.unfinished_eviction(*pod)
+        hold = self._core.wait_checker.holds.get(*pod)
+        unfinished = self._core.wait_checker.unfinished_eviction(*pod)
         if not (unfinished or ((hold or failed) and self._is_being_evicted(pod, hold, cause))):
             return
         now = self._core.cluster.time.now()
@@ -131,7 +131,7 @@ class OutcomeAddOn(AddOn):
     def _is_being_evicted(self, pod: PodId, hold: EvictionHold | None, cause: Cause) -> bool:
         """A rollout long after a canceled drain is no concern of Usher's."""
         is_held = hold is not None and hold.is_open
-        return is_held or cause is Cause.EVICTED or any(self._core.waits.open_requests(*pod))
+        return is_held or cause is Cause.EVICTED or any(self._core.wait_checker.open_requests(*pod))
 
     def _asked_by(self, pod: PodId, hold: EvictionHold | None) -> list[str]:
         """While the gate has a request, it records its callers there, and not on the hold."""
@@ -168,7 +168,7 @@ class OutcomeAddOn(AddOn):
         if (unreported := self._unreported.get(pod)) is None:
             return
         await self._check_conditions(unreported)
-        is_eviction_left = self._core.waits.unfinished_eviction(*pod) is not None
+        is_eviction_left = self._core.wait_checker.unfinished_eviction(*pod) is not None
         if not (is_eviction_left and awaits_reports(unreported.departure)):
             del self._unreported[pod]
             self._reporter.report(unreported.pod, unreported.departure)
@@ -182,7 +182,7 @@ class OutcomeAddOn(AddOn):
         key = Key(unreported.pod.namespace, unreported.pod.reference.name)
         with suppress(ClusterFailure, DecodeError):
             running = last_seen.pod._replace(is_terminating=False)
-            inputs = await self._core.waits.inputs(key, running, NodeState())
+            inputs = await self._core.wait_checker.inputs(key, running, NodeState())
             hold = with_current_conditions(hold, inputs, unreported.departure.time)
             unreported.departure = unreported.departure._replace(hold=hold)
 

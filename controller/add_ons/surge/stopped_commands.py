@@ -25,12 +25,12 @@ _STOPPED: Final = "its drain has stopped"
 
 class StoppedCommands:
     def __init__(self, core: AddOnContext) -> None:
-        self._waits = core.waits
+        self._wait_checker = core.wait_checker
         self._time = core.cluster.time
         self._enqueue = core.enqueue
         self._items: dict[Key, WorkItem] = {}
         """By the key of its record, the Deployment of each pod that keeps its replacement."""
-        core.waits.holds.listeners.append(self._hold_changed)
+        core.wait_checker.holds.listeners.append(self._hold_changed)
 
     def find_pods(
         self, item: WorkItem, surge: Surge, observed: ObservedDeployment, turns: Collection[str]
@@ -38,7 +38,7 @@ class StoppedCommands:
         """Yield the pods that keep their replacements, although they are not among ``turns``."""
         for each in surge.replacements_in_phases(ReplacementPhase.ADDING, ReplacementPhase.LEAVING):
             is_idle = each.pod in observed.pods and each.pod not in turns
-            hold = self._waits.holds.get(item.namespace, each.pod)
+            hold = self._wait_checker.holds.get(item.namespace, each.pod)
             if not (is_idle and hold and self._awaits_surge(hold)):
                 continue
             pod = observed.pods[each.pod]
@@ -50,7 +50,7 @@ class StoppedCommands:
 
     def _awaits_surge(self, hold: EvictionHold) -> bool:
         """Whether its command has stopped, or the next run has yet to reach surge's turn."""
-        waits, namespace, uid = self._waits, hold.metadata.namespace, hold.metadata.name
+        waits, namespace, uid = self._wait_checker, hold.metadata.namespace, hold.metadata.name
         if not hold.is_kept_available or has_surge_ended(waits.unfinished_eviction(namespace, uid)):
             return False
         return any(waits.open_requests(namespace, uid)) or waits.stopped_command(hold) is not None

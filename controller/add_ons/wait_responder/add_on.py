@@ -38,11 +38,11 @@ class WaitAddOn(AddOn):
     def __init__(self, core: AddOnContext) -> None:
         self.handlers = {_WORK_ITEM_KIND: self._reconcile}
         self._core = core
-        self._waits = core.waits
+        self._wait_checker = core.wait_checker
         self._waiting: set[WorkItem] = set()
-        self._prober = Prober(core, self._waits) if core.installation.probes else None
+        self._prober = Prober(core, self._wait_checker) if core.installation.probes else None
         waiting_pods_gauge(core.metrics.registry).set_function(lambda: len(self._waiting))
-        self._waits.holds.listeners.append(lambda key: self._enqueue_pod(*key))
+        self._wait_checker.holds.listeners.append(lambda key: self._enqueue_pod(*key))
 
     async def run(self) -> None:
         for eviction in self._core.view.evictions:
@@ -59,11 +59,11 @@ class WaitAddOn(AddOn):
 
     def on_pod_event(self, document: Encoded) -> None:
         """Recheck a waiting pod. This sees annotations too, which the pod cache drops."""
-        if not (self._waiting or self._prober or self._waits.pods):
+        if not (self._waiting or self._prober or self._wait_checker.pods):
             return
         metadata = decode_metadata(document)
         key = Key(metadata.namespace, metadata.name)
-        self._waits.pods.on_pod_event(key, metadata.uid, document)
+        self._wait_checker.pods.on_pod_event(key, metadata.uid, document)
         self._enqueue_pod(metadata.namespace, metadata.uid)
         if self._prober:
             self._prober.pod_changed(metadata.uid)
@@ -85,7 +85,9 @@ class WaitAddOn(AddOn):
             self._waiting.discard(item)
             return None
         self._waiting.add(item)
-        decision = await self._waits.attempt(Key(item.key.namespace, target.name), target.uid)
+        decision = await self._wait_checker.attempt(
+            Key(item.key.namespace, target.name), target.uid
+        )
         server_time = self._core.cluster.time.now().replace(microsecond=0)
         now = max(stored.start_time, server_time)  # no status may predate its turn
         end = decision.until or decision.limit

@@ -9,7 +9,7 @@ import pytest
 from rules.model.api import PodReference
 from rules.model.request import User
 from tests.fakes import virtual_time
-from webhook.gate.findings import EvictionCall
+from webhook.gate.gathered import EvictionCall
 from webhook.gate.writes import request_writer
 from webhook.gate.writes.background import WRITE_RETRY_SECONDS, BackgroundWrites, WriteError
 from webhook.gate.writes.request_plan import RequestWrite
@@ -36,8 +36,8 @@ async def test_call_for_a_copied_request_does_not_share_the_originals_write(monk
     monkeypatch.setattr(request_writer, "plan_write", lambda *_: RequestWrite.REQUEST)
     monkeypatch.setattr(request_writer.RequestWriter, "_write", write)
     writer = request_writer.RequestWriter(*[None] * 5, use_slots=True)
-    findings = SimpleNamespace(pod=lambda name: PodReference(name, "uid"))
+    gathered = SimpleNamespace(pod=lambda name: PodReference(name, "uid"))
     calls = [EvictionCall(each, "db-0", User("jane"), None, None) for each in ("copy", "shop")]
-    for wait in [writer.record(call, findings) for call in calls]:
+    for wait in [writer.record(call, gathered) for call in calls]:
         await wait()
     assert [each.args[1] for each in write.await_args_list] == calls

@@ -11,7 +11,7 @@ from tests.builders.reviews import NOW, POD_UID
 from tests.fakes.gate_cluster import World, ended
 from webhook.gate.cache import GateCache
 from webhook.gate.decision import CallerKind, ClassifiedPod, EvictionState, PodState
-from webhook.gate.findings import EvictionCall, Findings
+from webhook.gate.gathered import EvictionCall, GatheredState
 from webhook.gate.writes.request_plan import plan_write, request_document
 
 POD = PodReference(name="web-0", uid=POD_UID)
@@ -32,6 +32,6 @@ def test_removing_the_held_label_does_not_delay_a_pod_past_its_deadline():
     progress = cache.progress("default", POD)
     assert progress.state is EvictionState.REQUESTED
     call = EvictionCall("default", POD.name, User("jane"), CallerKind.ANYBODY, NOW)
-    assert plan_write(call, Findings(ClassifiedPod(PodState.GUARDED), progress)) is None
+    assert plan_write(call, GatheredState(ClassifiedPod(PodState.GUARDED), progress)) is None
     cache._evictions.store.advance_version(10)
     assert cache.progress("default", POD).state is EvictionState.FAILED

@@ -32,7 +32,7 @@ from rules.model.policies import SURGE_RESPONDER
 from rules.text.texts import truncate
 from rules.text.times import format_time
 from webhook.gate.decision import CallerKind, WaitState
-from webhook.gate.findings import EvictionCall, Findings
+from webhook.gate.gathered import EvictionCall, GatheredState
 from webhook.gate.progress import GateEvictionRequest, call_time_annotation
 from webhook.trail import Action, RequestChange
 
@@ -64,14 +64,14 @@ class RequestWrite(Enum):
     """Note a call that does not wait for responders, so that the request stays."""
 
 
-def plan_write(call: EvictionCall, findings: Findings) -> RequestWrite | None:
+def plan_write(call: EvictionCall, gathered: GatheredState) -> RequestWrite | None:
     """Return the write that the call needs, if any."""
-    own, progress = findings.progress.own, findings.progress
-    is_waiting = findings.wait_state is WaitState.HOLDS
+    own, progress = gathered.progress.own, gathered.progress
+    is_waiting = gathered.wait_state is WaitState.HOLDS
     is_evictor = call.caller is CallerKind.EVICTOR
-    if findings.awaits_responders and not (is_waiting or is_evictor):
+    if gathered.awaits_responders and not (is_waiting or is_evictor):
         is_new = own is None or not own.is_active_or_queued
-        is_due = own is not None and should_record_call(_held_call(call, findings), own)
+        is_due = own is not None and should_record_call(_held_call(call, gathered), own)
         return RequestWrite.REQUEST if is_new or is_due else None
     if own is None or not own.is_active_or_queued:
         return None
@@ -83,9 +83,9 @@ def plan_write(call: EvictionCall, findings: Findings) -> RequestWrite | None:
     return RequestWrite.NOTE if is_due else None
 
 
-def planned_change(call: EvictionCall, findings: Findings) -> RequestChange | None:
+def planned_change(call: EvictionCall, gathered: GatheredState) -> RequestChange | None:
     """Return how the call's write changes the request, with the caller as its author."""
-    kind, own = plan_write(call, findings), findings.progress.own
+    kind, own = plan_write(call, gathered), gathered.progress.own
     if kind is RequestWrite.YIELD:
         action = Action.WITHDRAWN
     elif kind is RequestWrite.REQUEST and own is None:
@@ -94,7 +94,7 @@ def planned_change(call: EvictionCall, findings: Findings) -> RequestChange | No
         action = Action.RENEWED
     else:
         return None
-    pod = findings.pod(call.name)
+    pod = gathered.pod(call.name)
     name = gate_request_name(pod.uid)
     return RequestChange(action, call.user.name, call.namespace, name, GATE_REQUESTER, pod)
 
@@ -102,17 +102,17 @@ def planned_change(call: EvictionCall, findings: Findings) -> RequestChange | No
 def build_write(
     kind: RequestWrite,
     call: EvictionCall,
-    findings: Findings,
+    gathered: GatheredState,
     *,
     cordoned_node: str,
     use_slots: bool,
 ) -> tuple[dict[str, Any], dict[str, Any]]:
     """Build the EvictionRequest, and the merge patch to use if it exists."""
-    is_request, own = kind is RequestWrite.REQUEST, findings.progress.own
+    is_request, own = kind is RequestWrite.REQUEST, gathered.progress.own
     document, patch = build_request_and_patch(
         call.namespace,
-        findings.pod(call.name),
-        _held_call(call, findings) if is_request else _noted_call(call),
+        gathered.pod(call.name),
+        _held_call(call, gathered) if is_request else _noted_call(call),
         own,
         cordoned_node=cordoned_node,
         use_slots=use_slots or not is_request,
@@ -126,8 +126,8 @@ def _noted_call(call: EvictionCall) -> HeldEvictionCall:
     return HeldEvictionCall(call.user.name, call.now, is_for_then_evict=call.is_for_then_evict)
 
 
-def _held_call(call: EvictionCall, findings: Findings) -> HeldEvictionCall:
-    is_background = call.is_from_descheduler and findings.target and findings.target.is_evict_only
+def _held_call(call: EvictionCall, gathered: GatheredState) -> HeldEvictionCall:
+    is_background = call.is_from_descheduler and gathered.target and gathered.target.is_evict_only
     return _noted_call(call)._replace(background=call.options if is_background else None)
 
 

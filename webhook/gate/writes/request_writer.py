@@ -24,7 +24,7 @@ from rules.model.facts import PodToEvictLookup
 from rules.model.lifecycle.request_metadata import is_done
 from webhook.gate import messages
 from webhook.gate.cache import GateCache
-from webhook.gate.findings import EvictionCall, Findings
+from webhook.gate.gathered import EvictionCall, GatheredState
 from webhook.gate.progress import read_gate_request
 from webhook.gate.request_tracker import RequestTracker
 from webhook.gate.writes.background import WRITE_RETRY_SECONDS, BackgroundWrites, WriteError
@@ -58,31 +58,31 @@ class RequestWriter:
         self._writes = BackgroundWrites()
 
     def record(
-        self, call: EvictionCall, findings: Findings
+        self, call: EvictionCall, gathered: GatheredState
     ) -> Callable[[], Awaitable[None]] | None:
         """Start the call's write, if it needs one. Return a function that briefly awaits it."""
-        if (kind := plan_write(call, findings)) is None:
+        if (kind := plan_write(call, gathered)) is None:
             return None
         # Concurrent retries share one write.
-        key = f"{call.namespace}/{findings.pod(call.name).uid}/{call.user.name}/{kind.name}"
-        return self._writes.launch(key, partial(self._write, kind, call, findings))
+        key = f"{call.namespace}/{gathered.pod(call.name).uid}/{call.user.name}/{kind.name}"
+        return self._writes.launch(key, partial(self._write, kind, call, gathered))
 
-    async def _write(self, kind: RequestWrite, call: EvictionCall, findings: Findings) -> None:
-        if findings.target is None and not await self._is_same_pod(call, findings):
+    async def _write(self, kind: RequestWrite, call: EvictionCall, gathered: GatheredState) -> None:
+        if gathered.target is None and not await self._is_same_pod(call, gathered):
             return
-        own = findings.progress.own
+        own = gathered.progress.own
         # If the node cannot be read in time, the controller records the cordon later.
         node = (
-            findings.target.node if findings.target and not findings.progress.is_requested else ""
+            gathered.target.node if gathered.target and not gathered.progress.is_requested else ""
         )
         document, patch = build_write(
             kind,
             call,
-            findings,
+            gathered,
             cordoned_node=node if node and await self._is_cordoned(node) else "",
             use_slots=self._use_slots,
         )
-        is_new = kind is RequestWrite.REQUEST and not findings.progress.is_requested
+        is_new = kind is RequestWrite.REQUEST and not gathered.progress.is_requested
 
         def learn(written: Encoded) -> None:
             self._cache.cache_response(written)
@@ -91,12 +91,12 @@ class RequestWriter:
 
         places = self._writes.places
         await write(self._cluster, document, learn, places, patch, exists=own is not None)
-        if change := planned_change(call, findings):
+        if change := planned_change(call, gathered):
             _log.info(**change.log_fields())
         if is_new:
-            names = [each.name for each in findings.found.responders]
+            names = [each.name for each in gathered.found.responders]
             text = messages.held_event_message(names)
-            self._tracker.start(call.namespace, findings.pod(call.name), text, names)
+            self._tracker.start(call.namespace, gathered.pod(call.name), text, names)
             _log.info("held", responders=names, **call.log_fields)
 
     async def _is_cordoned(self, name: str) -> bool:
@@ -109,12 +109,12 @@ class RequestWriter:
             return False
         return node.exists and node.drain is NodeDrainState.CORDONED
 
-    async def _is_same_pod(self, call: EvictionCall, findings: Findings) -> bool:
+    async def _is_same_pod(self, call: EvictionCall, gathered: GatheredState) -> bool:
         """Whether a retry that the caches held was for the pod that has this name now."""
         lookup = PodToEvictLookup(call.namespace, call.name)
         facts = await self._finder.find(call.user, {lookup: True}, WRITE_RETRY_SECONDS)
         target = facts.pod_to_evict(lookup)
-        return target is not None and target.pod.uid == findings.pod(call.name).uid
+        return target is not None and target.pod.uid == gathered.pod(call.name).uid
 
 
 def _require_usable(request: EvictionRequest) -> None:

@@ -32,6 +32,6 @@ async def test_copied_request_and_original_each_get_their_own_decision(namespace
         return DECISIONS[key.namespace]
 
     waits = SimpleNamespace(check=check, holds=SimpleNamespace(get=lambda *_: None))
-    reader = QueueReader(SimpleNamespace(cluster=None, waits=waits), None)
+    reader = QueueReader(SimpleNamespace(cluster=None, wait_checker=waits), None)
     found = {each: await reader._check_wait(blocked_request(each), {}) for each in namespaces}
     assert found == DECISIONS

@@ -218,6 +218,6 @@ async def test_clock_keeps_running_in_the_line_if_surge_cannot_get_past_the_pdb(
     state = QueueSnapshot([held("a", queued=5)._replace(pod=candidate)], {}, [budget(5, 5)])
     line = NO_LINE._replace(waiting={"a"})
     core = Mock()
-    core.waits.holds.update = AsyncMock()
+    core.wait_checker.holds.update = AsyncMock()
     await SurgeLimiter(core).reset_clocks(state, line, [], {candidate.workload: obstacle})
-    assert core.waits.holds.update.await_count == resets
+    assert core.wait_checker.holds.update.await_count == resets

@@ -92,7 +92,7 @@ class Leader(Objects, FakeLists):
         core = Mock(cluster=self, mode=ApiMode.AUTO)
         core.is_standing_down.return_value = False
         core.view.pods = PodCache()
-        waits = core.waits
+        waits = core.wait_checker
         waits.holds, waits.sizes_without_surge = self.holds, {}
         waits.replacements = Replacements()
         waits.causes = Mock(ReplacementCauses)

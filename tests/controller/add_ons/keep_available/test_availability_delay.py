@@ -26,8 +26,8 @@ def cached(number=0, ready="True", owner="db", **metadata):
 def delay(size, change, hold=None):
     core = Mock()
     core.view.pods, core.cluster.time.now = Store(), lambda: at(0)
-    core.waits.holds.get.return_value = hold
-    core.waits.replacements = Replacements()
+    core.wait_checker.holds.get.return_value = hold
+    core.wait_checker.replacements = Replacements()
     core.view.pods.replace(map(cached, range(size)), 1)
     add_on = AvailabilityAddOn(core, Mock(), has_surge=False)
     add_on._records[DB].add("called")

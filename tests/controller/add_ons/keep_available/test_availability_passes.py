@@ -36,7 +36,7 @@ def hold_a_job(leader):
 
 
 def events(leader):
-    return [each.args[1]["name"] for each in leader.core.waits.events.held.call_args_list]
+    return [each.args[1]["name"] for each in leader.core.wait_checker.events.held.call_args_list]
 
 
 def enqueued(leader):
@@ -46,7 +46,7 @@ def enqueued(leader):
 
 
 def start_surge(leader, monkeypatch):
-    leader.core.waits.unfinished_eviction.side_effect = lambda _, uid: uid == "a" or None
+    leader.core.wait_checker.unfinished_eviction.side_effect = lambda _, uid: uid == "a" or None
     monkeypatch.setattr(add_on, "started_responders", lambda _: [SURGE_RESPONDER])
 
 
@@ -76,7 +76,7 @@ async def test_pod_is_left_only_to_a_pdb_for_several_pods_of_its_own(create, uid
 async def test_pod_is_not_left_to_its_pdb_beside_the_extra_pod_of_a_surge(create):
     leader = create("ab")
     leader.add_pdb(2)
-    leader.core.waits.sizes_without_surge[WEB] = 1
+    leader.core.wait_checker.sizes_without_surge[WEB] = 1
     await leader.start("a")
     assert leader.answer("a").protection == Protection.TURNS
 
@@ -131,7 +131,7 @@ async def test_no_turn_is_stored_if_the_pods_cannot_be_listed(create, failure):
 @pytest.mark.parametrize("fact", ["unready", "terminating", "doubtful", "responding", "rollout"])
 async def test_pod_gets_no_turn_if_the_other_one_only_seems_available(create, fact):
     leader = create("ab")
-    waits = leader.core.waits
+    waits = leader.core.wait_checker
     if fact == "doubtful":
         waits.newly_ready.find_doubtful.return_value = frozenset("b")
     elif fact == "responding":
@@ -338,7 +338,7 @@ async def test_each_waiting_pod_gets_one_event_and_the_causes(create):
     leader = create("abc")
     await leader.start("ab")
     leader.put_pod("c", state="unready")
-    leader.core.waits.causes.of_unready_pod.return_value = "no node fits"
+    leader.core.wait_checker.causes.of_unready_pod.return_value = "no node fits"
     await leader.plan(1)
     assert events(leader) == ["pod-b", "pod-a"]
     assert leader.answer("b").problem == "pod pod-c is unavailable; no node fits"
@@ -349,7 +349,7 @@ async def test_pod_in_a_surge_is_replaced_once_surge_has_ended(create, monkeypat
     leader = create("a")
     await leader.start("a")
     start_surge(leader, monkeypatch)
-    leader.core.waits.sizes_without_surge[WEB] = 1
+    leader.core.wait_checker.sizes_without_surge[WEB] = 1
     leader.put_pod("b")
     leader.inputs["a"] = serving(has_surge_ended=has_ended)
     await leader.plan(3)
@@ -362,7 +362,7 @@ async def test_pod_in_a_surge_takes_turns_once_its_owner_wants_several(create, m
     leader = create("a")
     await leader.start("a")
     start_surge(leader, monkeypatch)
-    leader.core.waits.sizes_without_surge[WEB] = 2
+    leader.core.wait_checker.sizes_without_surge[WEB] = 2
     await leader.plan(3)
     assert (leader.answer("a").protection, leader.turns) == (Protection.TURNS, "")
 
@@ -452,7 +452,7 @@ async def test_pod_whose_responders_have_started_keeps_its_last_answer(create):
     leader = create("ab")
     await leader.start("a")
     before = leader.answer("a")
-    leader.core.waits.has_disruption_started.side_effect = lambda _, uid: uid == "a"
+    leader.core.wait_checker.has_disruption_started.side_effect = lambda _, uid: uid == "a"
     await leader.plan(5)
     assert leader.answer("a") == before
 

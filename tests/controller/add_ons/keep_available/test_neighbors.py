@@ -27,7 +27,7 @@ class Node:
         monkeypatch.setattr(module, "read_pod", AsyncMock(return_value=self.pod))
         self.core = Mock()
         self.core.cluster.time.now.return_value = at(0)
-        self.holds = self.core.waits.holds
+        self.holds = self.core.wait_checker.holds
         self.holds.get.return_value = HELD
         self.holds.keys_on_node.return_value = [KEY]
         self.holds.refresh_all = AsyncMock()

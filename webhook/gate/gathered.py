@@ -68,7 +68,7 @@ class EvictionCall(NamedTuple):
         return self.user.name in EVICTORS
 
 
-class Findings(NamedTuple):
+class GatheredState(NamedTuple):
     found: ClassifiedPod
     progress: GateProgress = GateProgress(EvictionState.UNASKED)
     target: PodToEvict | None = None
@@ -177,22 +177,24 @@ def predecessor(
     return None
 
 
-def _needs_only_a_replacement(findings: Findings) -> bool:
+def _needs_only_a_replacement(gathered: GatheredState) -> bool:
     """Surge checks the pod's policies again before it removes the pod."""
-    names = [each.name for each in findings.found.responders]
-    is_requested_by_policy = findings.wait.surge_until is not None and not findings.wait.reason
+    names = [each.name for each in gathered.found.responders]
+    is_requested_by_policy = gathered.wait.surge_until is not None and not gathered.wait.reason
     return is_requested_by_policy and names == [SURGE_RESPONDER]
 
 
-def needs_uncached_read(call: EvictionCall, findings: Findings, earlier: list[EarlierCall]) -> bool:
+def needs_uncached_read(
+    call: EvictionCall, gathered: GatheredState, earlier: list[EarlierCall]
+) -> bool:
     """Whether a stale copy of the pod could end its protection, or start or stop its responders."""
-    if predecessor(call, earlier, findings.target):
+    if predecessor(call, earlier, gathered.target):
         return True
-    if findings.wait_state is WaitState.HOLDS:
-        return findings.progress.is_requested
+    if gathered.wait_state is WaitState.HOLDS:
+        return gathered.progress.is_requested
     if call.is_from_upstream_evictor:
         return True
-    if findings.awaits_responders and call.caller is not CallerKind.EVICTOR:
-        may_start = findings.progress.state in (EvictionState.UNASKED, EvictionState.REQUESTED)
-        return findings.is_selected and may_start and not _needs_only_a_replacement(findings)
-    return findings.is_protected or bool(earlier) or findings.progress.own is not None
+    if gathered.awaits_responders and call.caller is not CallerKind.EVICTOR:
+        may_start = gathered.progress.state in (EvictionState.UNASKED, EvictionState.REQUESTED)
+        return gathered.is_selected and may_start and not _needs_only_a_replacement(gathered)
+    return gathered.is_protected or bool(earlier) or gathered.progress.own is not None
