@@ -21,6 +21,7 @@ other webhooks, whose default timeout is 10 seconds."""
 
 _COMPLETING_RESTART_POLICIES: Final = frozenset({"Never", "OnFailure"})
 _UNPROTECTED_KINDS: Final = frozenset({"", "Job", "DaemonSet"})
+"""Of any API group: no pod on another node replaces one of a custom DaemonSet either."""
 _REPLICA_SET_KINDS: Final = frozenset(
     {"Deployment", "Rollout", "workload", "ReplicaSet", "DeploymentConfig", "ReplicationController"}
 )

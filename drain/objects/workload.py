@@ -42,8 +42,15 @@ class _Ordinals(ApiType):
     start: int = 0
 
 
+class _TemplateMeta(ObjectMeta):
+    """The API server neither sets nor checks a template's times."""
+
+    creation_timestamp: ServedTime | None = None
+    deletion_timestamp: ServedTime | None = None
+
+
 class Template(ApiType):
-    metadata: ObjectMeta = ObjectMeta()
+    metadata: _TemplateMeta = _TemplateMeta()
     spec: dict[str, Any] = {}
     """All of it, because the forecast reports the fields that it does not know."""
 

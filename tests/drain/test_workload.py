@@ -34,6 +34,8 @@ def test_selector_and_template_are_decoded_on_demand():
 
 
 def test_odd_label_or_time_does_not_hide_a_workload():
-    condition = {"type": "Odd", "lastTransitionTime": "10000-01-01T23:58:59Z"}
-    found = workload({"replicas": 2, "selector": {"matchLabels": "x"}}, conditions=[condition])
+    time = "10000-01-01T23:58:59Z"
+    template = {"metadata": {"creationTimestamp": time, "deletionTimestamp": time}}
+    spec = {"replicas": 2, "selector": {"matchLabels": "x"}, "template": template}
+    found = workload(spec, conditions=[{"type": "Odd", "lastTransitionTime": time}])
     assert found.spec.replicas == 2
