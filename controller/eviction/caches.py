@@ -69,7 +69,6 @@ when an Eviction's name is cut to 253.
 """
 _ROLES: Final = frozenset(ParticipantRole)
 _match_eviction_name = re.compile(r"pod-([0-9]{1,18})-(.*)", re.ASCII | re.DOTALL).fullmatch
-_match_plain_pod = re.compile(rb"([^{/]*)/([^/]*)/(.*)", re.DOTALL).fullmatch
 
 
 MAX_REQUESTS: Final = MAX_REQUESTERS
@@ -108,11 +107,22 @@ class PodCacheEntry(NamedTuple):
     health: PodHealth = PodHealth()
 
 
+class _PodIdIndex(Index[PodCacheEntry]):
+    """Finds pods by ``(namespace, uid)``. Storing that pair would take 64 bytes for each pod."""
+
+    def __init__(self) -> None:
+        super().__init__(attrgetter("uid"))
+
+    def find(self, value: Any) -> Sequence[Entry[PodCacheEntry]]:
+        namespace, uid = value
+        return [entry for entry in super().find(uid) if entry.key.namespace == namespace]
+
+
 class InformerCaches:
     """The indexed caches of pods, PDBs, Evictions and EvictionRequests."""
 
     def __init__(self) -> None:
-        self.pods: Store[PodCacheEntry] = Store(uid=Index(attrgetter("key.namespace", "uid")))
+        self.pods: Store[PodCacheEntry] = Store(uid=_PodIdIndex())
         self.evictions: Store[Eviction] = Store(
             target=Index(_target_pod_key, _eviction_sort_key),
             stem=Index(_pod_name_prefix, _highest_counter_first),
@@ -171,7 +181,7 @@ class InformerCaches:
         pods = {entry.key: entry for entry in self.pods.find("uid", (namespace, pod.uid))}
         pods |= {named.key: named} if named else {}
         return Snapshot(
-            pods=tuple(unpack_pod(entry.value.kept) for entry in pods.values()),
+            pods=tuple(map(unpack_pod, pods.values())),
             evictions=tuple(evictions.values()),
             eviction_requests=tuple(requests.values()),
             terminal_times={
@@ -388,17 +398,14 @@ def _intern_label(label: tuple[str, str]) -> tuple[str, str]:
 def pack_pod(pod: TargetPod, mode: ApiMode) -> bytes:
     """Encode the fields that planners read. Most pods are never decoded again.
 
-    The result is ``namespace/name/uid`` if no other field is set, and otherwise JSON. Changes to
-    unread fields give the same bytes. Responders are dropped where ``mode`` ignores them.
+    The JSON lacks the pod's namespace, name and UID, so that most pods share it. Changes to unread
+    fields give the same bytes. Responders are dropped where ``mode`` ignores them.
     """
     metadata, spec, status = pod.metadata, pod.spec, pod.status
     annotations = {} if mode is ApiMode.NATIVE else metadata.annotations
     text = annotations.get(RESPONDERS_ANNOTATION)
     kept = TargetPod(
         metadata=BasePodMeta(
-            name=metadata.name,
-            namespace=metadata.namespace,
-            uid=metadata.uid,
             deletion_timestamp=metadata.deletion_timestamp,
             annotations={} if text is None else {RESPONDERS_ANNOTATION: short_responders(text)},
         ),
@@ -414,31 +421,34 @@ def pack_pod(pod: TargetPod, mode: ApiMode) -> bytes:
         if status.phase in TERMINAL_PHASES
         else TargetPodStatus(),
     )
-    if kept == _plain_pod(metadata.namespace, metadata.name, metadata.uid):
-        return f"{metadata.namespace}/{metadata.name}/{metadata.uid}".encode()
     # msgspec may overallocate; the copy has the exact size.
-    return bytes(memoryview(msgspec.json.encode(kept)))
+    return _shared_bytes(bytes(memoryview(msgspec.json.encode(kept))))
 
 
-def unpack_pod(kept: bytes) -> TargetPod:
-    """Decode the result of :func:`pack_pod`. Raises DecodeError."""
-    plain = _match_plain_pod(kept)
-    return _plain_pod(*map(bytes.decode, plain.groups())) if plain else read(TargetPod, kept)
+@lru_cache(maxsize=256)
+def _shared_bytes(kept: bytes) -> bytes:
+    return kept
+
+
+def unpack_pod(entry: Entry[PodCacheEntry]) -> TargetPod:
+    """Decode a cached pod. Raises DecodeError."""
+    pod, (namespace, name) = read(TargetPod, entry.value.kept), entry.key
+    metadata = replace(pod.metadata, namespace=namespace, name=name, uid=entry.uid)
+    return replace(pod, metadata=metadata)
 
 
 def responder_names(entry: PodCacheEntry) -> frozenset[str] | None:
     """Return the names of a pod's responders, or None if it has finished or is terminating."""
     if entry.health.is_deleted or entry.health.phase in TERMINAL_PHASES:
         return None
-    if _match_plain_pod(entry.kept):
-        return frozenset()
-    pod = unpack_pod(entry.kept)
+    return _declared_responders(entry.kept)
+
+
+@lru_cache(maxsize=256)
+def _declared_responders(kept: bytes) -> frozenset[str]:
+    pod = read(TargetPod, kept)
     declaration = Pod(
         metadata=ObjectMeta(annotations=pod.metadata.annotations),
         spec=PodSpec(eviction_responders=pod.spec.eviction_responders),
     )
     return frozenset(responder.name for responder in responders_of(declaration))
-
-
-def _plain_pod(namespace: str, name: str, uid: str) -> TargetPod:
-    return TargetPod(metadata=BasePodMeta(name=name, namespace=namespace, uid=uid))

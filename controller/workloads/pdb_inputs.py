@@ -34,7 +34,7 @@ def cached_target_pod(
 def to_eviction_candidate(
     entry: Entry[PodCacheEntry], now: datetime, *, is_node_draining: bool = False
 ) -> EvictionCandidate:
-    pod = unpack_pod(entry.value.kept)
+    pod = unpack_pod(entry)
     target = ResolvedTarget(PodReference(name=entry.key.name, uid=entry.uid), pod)
     responders = tuple(each.name for each in target.responders if each.name != EVICTOR)
     if now - (pod.metadata.deletion_timestamp or now) >= STUCK_TIME:

@@ -106,6 +106,15 @@ def items(*works: str, key: Key = EVICTION) -> list[WorkItem]:
 # --- cached fields ------------------------------------------------------------------------------
 
 
+def cached_and_unpacked(document: Document, mode: ApiMode = ApiMode.AUTO) -> TargetPod:
+    return unpack_pod(build_cache_entry(document, read_pod(document, mode)))
+
+
+def test_replicas_share_their_cached_fields() -> None:
+    first, second = (served_objects.pod(f"web-{n}", n, [("a.io/b", 5000)]) for n in (1, 2))
+    assert read_pod(first).kept is read_pod(second).kept
+
+
 def test_trimmed_pod_decodes_like_the_full_pod() -> None:
     ended = {"name": "c", "state": {"terminated": {"finishedAt": format_time(START)}}}
     documents = [
@@ -116,9 +125,9 @@ def test_trimmed_pod_decodes_like_the_full_pod() -> None:
         {**pod(), "status": {"phase": "Failed", "containerStatuses": [ended]}},
     ]
     for document in documents:
-        cut = unpack_pod(read_pod(document).kept)
+        cut = cached_and_unpacked(document)
         assert cut == replace(decode_model(TargetPod, document), status=cut.status)
-    assert unpack_pod(read_pod(documents[-1]).kept) == decode_model(TargetPod, documents[-1])
+    assert cached_and_unpacked(documents[-1]) == decode_model(TargetPod, documents[-1])
 
 
 @pytest.mark.parametrize(
@@ -134,7 +143,7 @@ def test_api_mode_decides_which_responder_declarations_are_cached(
 ) -> None:
     document = pod(evictionResponders=[{"name": "a.io/b", "priority": 5000}])
     document["metadata"]["annotations"] = {RESPONDERS_ANNOTATION: "[]"}
-    cut = unpack_pod(read_pod(document, mode).kept)
+    cut = cached_and_unpacked(document, mode)
     kept = {"field": cut.spec.eviction_responders, "annotation": cut.metadata.annotations}
     assert {place for place, declared in kept.items() if declared} == places
 

@@ -7,7 +7,7 @@ import pytest
 from msgspec import structs
 from prometheus_client import CollectorRegistry, generate_latest
 
-from cluster.caches.store import Change, Entry
+from cluster.caches.store import Change, Entry, build_cache_entry
 from controller.add_ons.node_health.index import (
     NodeHealthIndex,
     read_node,
@@ -144,7 +144,7 @@ def test_cached_pod_keeps_the_fields_for_evictions_and_node_health() -> None:
     known = with_node_and_tolerations(read_pod(document), document, ApiMode.AUTO)
     assert known.place is not None
     assert (known.place.node, known.place.unreachable) == ("n", AT_ONCE)
-    assert unpack_pod(known.kept).metadata.name == "p"
+    assert unpack_pod(build_cache_entry(document, known)).metadata.name == "p"
 
 
 # --- metrics ------------------------------------------------------------------------------------
