@@ -5,7 +5,7 @@ from typing import Final
 from cli.audit.options import AuditOptions
 from cli.command_line.installation_options import InstallationOptions
 from cli.connection.published_settings import published_settings
-from cli.connection.unreadable import report_unreadable
+from cli.connection.unreadable import skip_and_report
 from cli.validation.report.findings import Notice
 from cluster.client import Cluster
 from cluster.failures import Forbidden
@@ -23,7 +23,7 @@ async def with_cluster_settings(
     """Also return why the settings are unknown, if they are. Raises ClusterFailure."""
     denials: list[Forbidden] = []
     read = cluster.list(
-        VALIDATING_CONFIGURATIONS, WebhookConfiguration, on_unreadable=report_unreadable
+        VALIDATING_CONFIGURATIONS, WebhookConfiguration, on_unreadable=skip_and_report
     )
     configurations = await if_permitted(read, denials) or ()
     if published := published_settings(configurations):

@@ -63,6 +63,6 @@ def collect_unreadable() -> Iterator[list[UnreadableObject]]:
         _report.reset(token)
 
 
-def report_unreadable(resource: Resource, document: Encoded, error: DecodeError) -> None:
+def skip_and_report(resource: Resource, document: Encoded, error: DecodeError) -> None:
     """Let a list go on without this object, and name it: see :func:`collect_unreadable`."""
     _report.get()(_describe(resource, document, error))

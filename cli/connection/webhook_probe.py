@@ -15,7 +15,7 @@ from cryptography import x509
 
 from certs.contents import decode_bundle
 from cli.connection.namespaces import reject_missing_namespace
-from cli.connection.unreadable import report_unreadable
+from cli.connection.unreadable import skip_and_report
 from cluster.failures import Forbidden, NotFound, Rejected, ServerFailure
 from cluster.installation.registration.client import (
     RegistrationClient,
@@ -119,7 +119,7 @@ class WebhookProbe:
             ConfigurationKey(resource, each.metadata.name): each.active_webhooks
             for resource in KINDS
             for each in await self._client.list(
-                resource, WebhookConfiguration, on_unreadable=report_unreadable
+                resource, WebhookConfiguration, on_unreadable=skip_and_report
             )
             if any(webhook.belongs_to_usher for webhook in each.active_webhooks)
         }

@@ -5,7 +5,7 @@ from dataclasses import replace
 from functools import partial
 
 from cli.connection.controller_settings import ControllerSettings
-from cli.connection.unreadable import collect_unreadable, report_unreadable
+from cli.connection.unreadable import collect_unreadable, skip_and_report
 from cli.forecast.objects.hold_storage import QUOTAS, REQUEST_COUNT, find_full_quotas
 from cli.forecast.objects.quotas import ResourceQuota
 from cli.forecast.preflight.check import PreflightContext
@@ -82,7 +82,7 @@ class NodeStatusCache(StatusCache[PartialPod]):
             if pods := await list_pods(cluster, nodes, "", namespace):
                 context = replace(context, holds=holds_by_pod_uid(self.holds(), pods))
                 pdbs = await cluster.list(
-                    DISRUPTION_BUDGETS, Pdb, namespace, on_unreadable=report_unreadable
+                    DISRUPTION_BUDGETS, Pdb, namespace, on_unreadable=skip_and_report
                 )
                 context = replace(context, budgets=pdbs)
                 context = await complete_context(cluster, context, pods, namespace, unread)
@@ -96,7 +96,7 @@ class NodeStatusCache(StatusCache[PartialPod]):
     async def _list_quotas(self) -> tuple[Sequence[ResourceQuota], list[str]]:
         """Return the quotas, or describe the missing permission to list them."""
         read = self.cluster.list(
-            QUOTAS, ResourceQuota, self._selection.namespace, on_unreadable=report_unreadable
+            QUOTAS, ResourceQuota, self._selection.namespace, on_unreadable=skip_and_report
         )
         try:
             return await read, []

@@ -7,7 +7,7 @@ from collections.abc import Collection, Iterable, Iterator
 from datetime import datetime
 from typing import Final
 
-from cli.connection.unreadable import report_unreadable
+from cli.connection.unreadable import skip_and_report
 from cli.status.summary import HELD_PODS
 from cluster.client import Cluster
 from cluster.failures import ClusterFailure
@@ -39,7 +39,7 @@ async def list_rejections(cluster: Cluster, namespace: str) -> list[GateError]:
     """Return the Events about rejected records, or none if they cannot be listed."""
     try:
         events = await cluster.list(
-            EVENTS, GateError, namespace, fields=_GATE_ERRORS, on_unreadable=report_unreadable
+            EVENTS, GateError, namespace, fields=_GATE_ERRORS, on_unreadable=skip_and_report
         )
     except ClusterFailure:
         return []

@@ -6,7 +6,7 @@ from typing import Final
 import yaml
 from msgspec.structs import replace
 
-from cli.connection.unreadable import report_unreadable
+from cli.connection.unreadable import skip_and_report
 from cli.forecast.objects.autoscalers import (
     NodeAutoscalers,
     NodeGroup,
@@ -49,7 +49,7 @@ async def read_node_autoscalers(cluster: Cluster) -> NodeAutoscalers:
 async def _list_node_pools(cluster: Cluster, denials: list[Forbidden]) -> Sequence[NodePool] | None:
     if not await cluster.serves(_NODE_POOLS):
         return None
-    read = cluster.list(_NODE_POOLS, NodePool, on_unreadable=report_unreadable)
+    read = cluster.list(_NODE_POOLS, NodePool, on_unreadable=skip_and_report)
     try:
         return await if_permitted(read, denials) or ()
     except NotFound:
@@ -59,6 +59,4 @@ async def _list_node_pools(cluster: Cluster, denials: list[Forbidden]) -> Sequen
 async def _list_statuses(cluster: Cluster) -> Sequence[_ConfigMap]:
     """cluster-autoscaler writes to its own namespace. The selector satisfies ``resourceNames``."""
     fields = f"metadata.name={_STATUS_NAME}"
-    return await cluster.list(
-        CONFIG_MAPS, _ConfigMap, fields=fields, on_unreadable=report_unreadable
-    )
+    return await cluster.list(CONFIG_MAPS, _ConfigMap, fields=fields, on_unreadable=skip_and_report)

@@ -12,7 +12,7 @@ from cli.connection.leadership import Leadership
 from cli.connection.namespaces import confirm_namespace
 from cli.connection.running_controller.choice import FoundLeases
 from cli.connection.running_controller.search import search_leases
-from cli.connection.unreadable import collect_unreadable, report_unreadable
+from cli.connection.unreadable import collect_unreadable, skip_and_report
 from cli.connection.upstream import why_upstream_is_unknown
 from cli.forecast.objects.hold_storage import SCHEMA_PATH, is_schema_outdated
 from cli.forecast.prediction.replicas import (
@@ -91,7 +91,7 @@ class CheckClient(RegistrationClient):
         found_leases = await attempt(search_leases(self, leases))
         leadership = _choose_leadership(found_leases) if found_leases else None
         budgets = await attempt(
-            self.list(DISRUPTION_BUDGETS, Pdb, namespace, on_unreadable=report_unreadable)
+            self.list(DISRUPTION_BUDGETS, Pdb, namespace, on_unreadable=skip_and_report)
         )
         policies = await list_policies(self, namespace, denials)
         context = PreflightContext(
@@ -147,7 +147,7 @@ class CheckClient(RegistrationClient):
             state = await with_ending_grants(self, state, configurations.values(), denials)
         if any(map(deadline_failure_time, evictions)):
             read = self.list(
-                EVICTION_REQUESTS, EvictionRequest, state.namespace, on_unreadable=report_unreadable
+                EVICTION_REQUESTS, EvictionRequest, state.namespace, on_unreadable=skip_and_report
             )
             state = replace(state, requests=await if_permitted(read, denials) or ())
         unreported = (each for each in denials if each.permission not in state.missing_permissions)
@@ -167,7 +167,7 @@ class CheckClient(RegistrationClient):
         own = (pod for pod in state.pods if state.is_reported(pod.metadata.namespace))
         if not has_release_in_progress(own):
             return state
-        read = self.list(ROLLOUTS, Rollout, state.namespace, on_unreadable=report_unreadable)
+        read = self.list(ROLLOUTS, Rollout, state.namespace, on_unreadable=skip_and_report)
         try:
             rollouts = await if_permitted(read, denials)
         except NotFound:
@@ -191,7 +191,7 @@ class CheckClient(RegistrationClient):
         self, resource: Resource, model: type[ModelT], namespace: str, denials: list[Forbidden]
     ) -> tuple[ModelT, ...]:
         """List all namespaces if permitted: responders are shared among them."""
-        list_in = partial(self.list, resource, model, on_unreadable=report_unreadable)
+        list_in = partial(self.list, resource, model, on_unreadable=skip_and_report)
         found = await if_permitted(list_in(""), denials)
         return await list_in(namespace) if found is None else found
 
@@ -200,7 +200,7 @@ class CheckClient(RegistrationClient):
             ConfigurationKey(resource, each.metadata.name): each
             for resource in KINDS
             for each in await self.list(
-                resource, WebhookConfiguration, on_unreadable=report_unreadable
+                resource, WebhookConfiguration, on_unreadable=skip_and_report
             )
         }
 

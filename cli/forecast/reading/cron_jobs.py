@@ -3,7 +3,7 @@
 from dataclasses import replace
 
 from cli.connection.published_settings import published_settings
-from cli.connection.unreadable import report_unreadable
+from cli.connection.unreadable import skip_and_report
 from cli.forecast.objects.cron_jobs import CRON_JOBS, CronJob
 from cli.forecast.preflight.denials import (
     ONLY_RULES,
@@ -29,7 +29,7 @@ async def with_cron_jobs(
     if not candidates:
         return state
     read = cluster.list(
-        VALIDATING_CONFIGURATIONS, WebhookConfiguration, on_unreadable=report_unreadable
+        VALIDATING_CONFIGURATIONS, WebhookConfiguration, on_unreadable=skip_and_report
     )
     published = published_settings(await if_permitted(read, denials) or ())
     policy = published.policy() if published else ONLY_RULES
@@ -49,7 +49,7 @@ async def _list_candidates(
     webhooks = [each for each in state.webhooks or () if each.name == POD_WEBHOOK]
     if not webhooks:
         return {}
-    read = cluster.list(CRON_JOBS, CronJob, state.namespace, on_unreadable=report_unreadable)
+    read = cluster.list(CRON_JOBS, CronJob, state.namespace, on_unreadable=skip_and_report)
     policies, found = valid_policies(state.context), {}
     for each in await if_permitted(read, denials) or ():
         new = with_lookups(each.next_pod(), each.metadata.namespace, policies, state.context)

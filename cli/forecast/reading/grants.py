@@ -5,7 +5,7 @@ from dataclasses import replace
 from datetime import datetime
 
 from cli.connection.published_settings import published_settings
-from cli.connection.unreadable import report_unreadable
+from cli.connection.unreadable import skip_and_report
 from cli.forecast.objects.cron_jobs import CRON_JOBS, CronJob
 from cli.forecast.prediction.pods import subject_of
 from cli.forecast.preflight.denials import valid_policies, webhooks_that_may_deny, with_lookups
@@ -34,7 +34,7 @@ async def with_ending_grants(
     namespaces = policy.responder_grants.ending_namespaces(context.now)
     if not namespaces:
         return state
-    read = cluster.list(CRON_JOBS, CronJob, state.namespace, on_unreadable=report_unreadable)
+    read = cluster.list(CRON_JOBS, CronJob, state.namespace, on_unreadable=skip_and_report)
     cron_jobs = await if_permitted(read, denials) or ()
     webhooks = [each for each in state.webhooks or () if each.name == POD_WEBHOOK]
     policies, found = valid_policies(context), {}

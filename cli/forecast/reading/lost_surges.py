@@ -6,7 +6,7 @@ Surge is the field manager of a count from when it raises it until it has restor
 from dataclasses import replace
 from typing import Any, Final
 
-from cli.connection.unreadable import report_unreadable
+from cli.connection.unreadable import skip_and_report
 from cli.forecast.state import ClusterState
 from cluster.client import Cluster
 from cluster.failures import Forbidden
@@ -74,7 +74,7 @@ async def _find_lost_surges(cluster: Cluster, state: ClusterState, lease: Key) -
 
 
 async def _list(cluster: Cluster, resource: Resource, state: ClusterState) -> tuple[_Scaled, ...]:
-    return await cluster.list(resource, _Scaled, state.namespace, on_unreadable=report_unreadable)
+    return await cluster.list(resource, _Scaled, state.namespace, on_unreadable=skip_and_report)
 
 
 async def _keeps_replicas_field(cluster: Cluster, state: ClusterState, lease: Key) -> bool:

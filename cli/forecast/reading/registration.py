@@ -5,7 +5,7 @@ from dataclasses import replace
 from itertools import pairwise
 from typing import Final
 
-from cli.connection.unreadable import report_unreadable
+from cli.connection.unreadable import skip_and_report
 from cli.forecast.prediction.coverage import is_covered
 from cli.forecast.state import ClusterState, is_part_of_usher
 from cluster.failures import Forbidden
@@ -84,7 +84,7 @@ async def _read_registration(
     called = Registration(ours).called_services
     deployments: list[Workload] = []
     for namespace in sorted({state.own_namespace, *(each.namespace for each in called)} - {""}):
-        read = client.list(DEPLOYMENTS, Workload, namespace, on_unreadable=report_unreadable)
+        read = client.list(DEPLOYMENTS, Workload, namespace, on_unreadable=skip_and_report)
         deployments += await if_permitted(read, denials) or ()
     flags = list(_agent_flags(deployments))
     managed = list(

@@ -4,7 +4,7 @@ from dataclasses import replace
 from functools import partial
 from typing import Final
 
-from cli.connection.unreadable import report_unreadable
+from cli.connection.unreadable import skip_and_report
 from cli.forecast.objects.pod_fields import decode_pod
 from cli.forecast.objects.storage import CsiNode, Storage
 from cli.forecast.reading.replacements import read_templates
@@ -29,7 +29,7 @@ async def list_pods_with_gaps(
     cluster: Cluster, namespace: str, denials: list[Forbidden]
 ) -> tuple[Pod, ...]:
     """List all namespaces if permitted, because their pods share the nodes."""
-    list_in = partial(cluster.list, PODS, decode_pod, on_unreadable=report_unreadable)
+    list_in = partial(cluster.list, PODS, decode_pod, on_unreadable=skip_and_report)
     found = await if_permitted(list_in(""), denials)
     return await list_in(namespace) if found is None else found
 
@@ -43,11 +43,11 @@ async def with_templates_and_storage(
     storage = Storage(are_volumes_listed=all(e.resource != "persistentvolumes" for e in denials))
     if any(needed_drivers(pod, state) for pod in pods):
         nodes = await if_permitted(
-            cluster.list(_CSI_NODES, CsiNode, on_unreadable=report_unreadable), denials
+            cluster.list(_CSI_NODES, CsiNode, on_unreadable=skip_and_report), denials
         )
         storage = storage._replace(drivers={n.metadata.name: n.drivers for n in nodes or ()})
     if any(pod.claims for pod in pods):
-        read = cluster.list(_CLAIMS, _Claim, state.namespace, on_unreadable=report_unreadable)
+        read = cluster.list(_CLAIMS, _Claim, state.namespace, on_unreadable=skip_and_report)
         claims = (each.metadata for each in await if_permitted(read, denials) or ())
         deleted = frozenset((c.namespace, c.name) for c in claims if c.deletion_timestamp)
         storage = storage._replace(deleted_claims=deleted)

@@ -6,7 +6,7 @@ Each function adds the permissions that it lacks to ``denials``.
 from dataclasses import replace
 from typing import Final
 
-from cli.connection.unreadable import report_unreadable
+from cli.connection.unreadable import skip_and_report
 from cli.forecast.objects.hold_storage import QUOTAS, HoldStorage, find_full_quotas
 from cli.forecast.objects.quotas import ResourceQuota
 from cli.forecast.objects.services import Service
@@ -46,7 +46,7 @@ async def _with_room(
     cluster: Cluster, state: ClusterState, denials: list[Forbidden]
 ) -> ClusterState:
     """Add what decides whether replacements can start, and whether a node ends its holds."""
-    nodes = await if_permitted(cluster.list(NODES, Node, on_unreadable=report_unreadable), denials)
+    nodes = await if_permitted(cluster.list(NODES, Node, on_unreadable=skip_and_report), denials)
     if nodes is None:
         state, nodes = replace(state, room_doubt=denials[-1].permission), ()
     else:
@@ -75,7 +75,7 @@ async def _with_stateful_sets(
     has_unready = any(pod.is_unready for pod in stateful)
     if not (has_unready or (stateful and state.context.budgets)):
         return state
-    read = cluster.list(_STATEFUL_SETS, Workload, state.namespace, on_unreadable=report_unreadable)
+    read = cluster.list(_STATEFUL_SETS, Workload, state.namespace, on_unreadable=skip_and_report)
     sets = {
         Key(each.metadata.namespace, f"StatefulSet/{each.metadata.name}"): each
         for each in await if_permitted(read, denials) or ()
@@ -102,7 +102,7 @@ async def _with_services(
     )
     if not (has_protection or may_block_itself):
         return state
-    read = cluster.list(SERVICES, Service, state.namespace, on_unreadable=report_unreadable)
+    read = cluster.list(SERVICES, Service, state.namespace, on_unreadable=skip_and_report)
     return replace(state, services=await if_permitted(read, denials) or ())
 
 
@@ -110,7 +110,7 @@ async def with_quotas(
     cluster: Cluster, state: ClusterState, denials: list[Forbidden]
 ) -> ClusterState:
     """Add the ResourceQuotas, and whether they and the CRD admit EvictionHolds."""
-    read = cluster.list(QUOTAS, ResourceQuota, state.namespace, on_unreadable=report_unreadable)
+    read = cluster.list(QUOTAS, ResourceQuota, state.namespace, on_unreadable=skip_and_report)
     state = replace(state, quotas=await if_permitted(read, denials) or ())
     return await _with_hold_storage(cluster, state)
 
@@ -128,7 +128,7 @@ async def _with_hold_storage(cluster: Cluster, state: ClusterState) -> ClusterSt
 async def _serves_holds(cluster: Cluster, namespace: str) -> bool:
     try:
         await if_permitted(
-            cluster.list(HOLDS, ApiType, namespace, on_unreadable=report_unreadable), []
+            cluster.list(HOLDS, ApiType, namespace, on_unreadable=skip_and_report), []
         )
     except NotFound:
         return False

@@ -7,7 +7,7 @@ from functools import partial
 from typing import NamedTuple
 
 from cli.connection.namespaces import reject_missing_namespace
-from cli.connection.unreadable import report_unreadable
+from cli.connection.unreadable import skip_and_report
 from cli.terminal.exits import InputError
 from cluster.client import Cluster, Document
 from cluster.failures import Rejected
@@ -60,7 +60,7 @@ async def list_pods(
     with _translate_selector_error(selector):
         for node in nodes:
             fields = f"spec.nodeName={node}"
-            pods += await list_selected(fields=fields, on_unreadable=report_unreadable)
+            pods += await list_selected(fields=fields, on_unreadable=skip_and_report)
     return pods
 
 
