@@ -6,7 +6,6 @@ from datetime import timedelta
 
 from cluster.connection.kubeconfig import Kubeconfig
 from cluster.event import EventLevel
-from cluster.key import Key
 from cluster.leases.leader_election import ElectionTimings
 from controller.add_on_base import AddOn, AddOnContext
 from controller.add_ons.cluster_autoscaler.add_on import AutoscalerAddOn
@@ -25,6 +24,7 @@ from controller.add_ons.surge.reconciler import SurgeSettings
 from controller.add_ons.wait_responder.add_on import WaitAddOn
 from controller.eviction.planning.extensions import PlanningOptions
 from controller.prompts.prompter import Prompts
+from drain.objects.key import Key
 from rules.rule_parts.installation import WITHOUT_CHART, Installation
 from rules.rule_parts.mutation import ApiMode
 

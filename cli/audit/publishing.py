@@ -8,9 +8,9 @@ from cli.terminal.exits import ClusterError
 from cli.validation.report.findings import Report
 from cluster.client import Cluster, Document
 from cluster.failures import Conflict, Forbidden, NotFound
-from cluster.key import Key
 from cluster.resources import Resource
 from cluster.responses.listing import as_document
+from drain.objects.key import Key
 
 _SELECTOR: Final = ",".join(f"{name}={value}" for name, value in LABELS.items())
 

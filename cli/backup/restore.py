@@ -22,7 +22,6 @@ from cluster.connection.kubeconfig import Kubeconfig
 from cluster.failures import ClusterFailure, Conflict, Forbidden, NotFound, Rejected
 from cluster.files.content import MAX_DUMP_BYTES
 from cluster.files.documents import MAX_UNREADABLE
-from cluster.key import Key
 from cluster.resources import EVICTION_REQUESTS
 from cluster.responses.listing import as_json
 from controller.eviction.planning.restoration import (
@@ -30,6 +29,7 @@ from controller.eviction.planning.restoration import (
     decode_backup_object,
     plan_restoration,
 )
+from drain.objects.key import Key
 from rules.model.decode import DecodeError
 from rules.text.texts import printable
 

@@ -27,8 +27,8 @@ from cluster import clock
 from cluster.client import Cluster
 from cluster.connection.kubeconfig import Kubeconfig
 from cluster.failures import Forbidden, NotFound
-from cluster.key import Key
 from cluster.resources import NODES
+from drain.objects.key import Key
 
 type Show = Callable[[StatusCache[PartialPod], PodFilter], Awaitable[None]]
 

@@ -31,10 +31,10 @@ from cluster.drain.call_annotations import THEN_EVICT_ANNOTATION
 from cluster.drain.hold.pdbs import read_pdbs
 from cluster.drain.hold.store import HoldStore
 from cluster.failures import ClusterFailure, Conflict, Forbidden, NotFound, Rejected
-from cluster.key import Key
 from cluster.resources import EVICTION_REQUESTS, NODES, PODS
 from cluster.responses.missing_permissions import is_permission_missing
 from drain.hold.clock import running_waits
+from drain.objects.key import Key
 from drain.objects.pod import Pod
 from rules.model.lifecycle.request_metadata import deadline_of
 from rules.model.lifecycle.states import DEADLINE_EXCEEDED

@@ -6,7 +6,6 @@ from typing import Final
 
 from cluster.client import Cluster
 from cluster.failures import NotFound
-from cluster.key import Key
 from cluster.reads import get_or_none
 from cluster.resources import EVICTION_REQUESTS, PODS
 from cluster.responses.listing import as_document
@@ -17,6 +16,7 @@ from controller.eviction.planning.assumptions import (
     PodIsGone,
     RequestIsInactive,
 )
+from drain.objects.key import Key
 from rules.model.api import PodReference
 from rules.model.decode import DecodeError, Encoded
 from rules.model.lifecycle.request_metadata import wants_eviction

@@ -7,10 +7,10 @@ from typing import Final
 from cachetools import TTLCache
 
 from cluster.caches.store import Entry, Store
-from cluster.key import Key
 from controller.eviction.caches import PodCacheEntry
 from controller.eviction.pod_labels import TEMPLATE_LABELS
 from drain.disruption.workload_protection import counts_as_replica, replaces_early
+from drain.objects.key import Key
 from rules.model.api import TERMINAL_PHASES
 
 type CachedPod = Entry[PodCacheEntry]

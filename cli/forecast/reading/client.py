@@ -49,11 +49,11 @@ from cluster.installation.registration.webhooks import (
     Webhook,
     WebhookConfiguration,
 )
-from cluster.key import Key
 from cluster.reads import if_permitted
 from cluster.resources import DISRUPTION_BUDGETS, EVICTION_REQUESTS, EVICTIONS, Resource
 from cluster.responses.decoding import RequestAttributes
 from controller.eviction.planning.deadline import deadline_failure_time
+from drain.objects.key import Key
 from drain.objects.pdb import Pdb
 from rules.model.api import ApiType, Eviction, EvictionRequest
 from rules.model.decode import decode

@@ -8,8 +8,8 @@ report its completion. The controller creates new ones, and their responders sta
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any, Final, NamedTuple
 
-from cluster.key import Key
 from controller.eviction.planning.expired_requests import has_missed_deadline
+from drain.objects.key import Key
 from rules.model.api import API_VERSION, Eviction, EvictionRequest, Intent, ResponderState
 from rules.model.decode import DecodeError, decode_model
 from rules.model.lifecycle.current_eviction import has_ended

@@ -6,7 +6,6 @@ from typing import Any, Final
 
 import pytest
 
-from cluster.key import Key
 from controller.add_ons.node_health.planning.plan import (
     REQUESTER,
     TIMING,
@@ -18,6 +17,7 @@ from controller.add_ons.node_health.planning.token_bucket import WaitingNode, Zo
 from controller.add_ons.node_health.planning.zones import DEFAULTS, Health, Node
 from controller.eviction.planning.admission import to_admission_request
 from controller.eviction.planning.snapshot import Snapshot
+from drain.objects.key import Key
 from drain.objects.pod import Pod
 from rules.evaluate import evaluate
 from rules.model.api import EvictionRequest
