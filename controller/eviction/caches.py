@@ -9,7 +9,7 @@ from collections.abc import Callable, Hashable, Iterator, Sequence
 from datetime import datetime, timedelta
 from functools import lru_cache
 from operator import attrgetter
-from typing import Any, Final, NamedTuple
+from typing import Any, Final
 
 import msgspec
 from msgspec.structs import replace
@@ -79,7 +79,7 @@ _MAX_EVICTIONS: Final = 20
 """How many of a pod's Evictions a snapshot has. Only the first can affect the pod or a request."""
 
 
-class PodHealth(NamedTuple):
+class PodHealth(msgspec.Struct, frozen=True, gc=False):
     """A pod's node, workload and readiness, for PDB checks and the gate's concurrency limits."""
 
     node: str = ""
@@ -93,11 +93,13 @@ class PodHealth(NamedTuple):
 
 @lru_cache(maxsize=4096)
 def _shared_health(health: PodHealth) -> PodHealth:
-    """Let equal pods share one tuple."""
+    """Let equal pods share one object."""
     return health
 
 
-class PodCacheEntry(NamedTuple):
+class PodCacheEntry(msgspec.Struct, frozen=True, gc=False):
+    """Like its health, it is a Struct, which takes 32 bytes less than a tuple."""
+
     kept: bytes
     """The fields that planners read; see :func:`pack_pod`."""
     place: Any = None

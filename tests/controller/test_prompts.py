@@ -4,6 +4,7 @@ import shlex
 from unittest.mock import AsyncMock, MagicMock
 
 import pytest
+from msgspec.structs import replace
 
 from cluster.caches.store import Store, build_cache_entry
 from cluster.failures import NotFound, ServerFailure
@@ -63,8 +64,8 @@ class Leader(Objects):
     def _pod(self, uid):
         document = pod_document(uid, template=uid)
         pod = read_pod(document)
-        health = pod.health._replace(workload=self.workload.name)
-        return build_cache_entry(document, pod._replace(health=health))
+        health = replace(pod.health, workload=self.workload.name)
+        return build_cache_entry(document, replace(pod, health=health))
 
     def owner_wants(self, replicas):
         scale = {"spec": {"replicas": replicas}, "status": {"replicas": 1}}

@@ -7,6 +7,8 @@ from collections import defaultdict
 from collections.abc import Mapping
 from datetime import datetime, timedelta
 
+from msgspec.structs import replace
+
 from cluster.caches.store import Change, Entry, Store
 from cluster.event import ObjectReference
 from cluster.key import PodId
@@ -159,7 +161,7 @@ def with_node_and_tolerations(
     pod: PodCacheEntry, document: Encoded, mode: ApiMode
 ) -> PodCacheEntry:
     """Add the pod's node and tolerations to its cache entry. Raises DecodeError."""
-    return pod._replace(place=NodePod.from_pod(decode(Pod, document), mode))
+    return replace(pod, place=NodePod.from_pod(decode(Pod, document), mode))
 
 
 def read_node(document: Encoded) -> Node:

@@ -8,6 +8,8 @@ from dataclasses import dataclass
 from itertools import islice
 from typing import Final, NamedTuple
 
+from msgspec.structs import replace
+
 from cluster.caches.store import Change, decode_metadata
 from cluster.failures import ClusterFailure
 from cluster.key import PodId
@@ -110,7 +112,7 @@ class OutcomeAddOn(AddOn):
         last_seen, failed = self._last_seen.pop(pod, None), self._failed.pop(pod, None)
         if not self._core.lead.leads():
             return
-        health = new.value.health if new else old.value.health._replace(is_deleted=True)
+        health = new.value.health if new else replace(old.value.health, is_deleted=True)
         conditions = last_seen.conditions if last_seen else ()
         cause = departure_cause(health.phase, conditions, is_deleted=health.is_deleted)
         hold = self._core.wait_checker.holds.get(*pod)
