@@ -1,10 +1,6 @@
-"""What identifies a Kubernetes object: its namespace, and its name or UID."""
+"""What identifies a pod: its namespace and its UID."""
 
 from typing import NamedTuple
-
-from drain.objects.key import Key
-
-__all__ = ["Key", "PodId"]
 
 
 class PodId(NamedTuple):
