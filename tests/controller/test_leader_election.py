@@ -133,6 +133,7 @@ class Leases:
 def clock(monkeypatch: pytest.MonkeyPatch) -> Clock:
     clock = Clock()
     monkeypatch.setattr(lease_module, "monotonic", clock)
+    monkeypatch.setattr("cluster.connection.server_time.monotonic", clock)
     patch_sleep(monkeypatch, lease_module, clock.sleep)
     monkeypatch.setattr(lease_module, "jittered", lambda seconds: seconds)
     return clock
@@ -298,7 +299,7 @@ class ClockObserver:
 
     def __init__(self, clock: Clock) -> None:
         self._clock = clock
-        self.time = ServerTime(clock)
+        self.time = ServerTime()
 
     def hear(self, ahead: timedelta = timedelta()) -> ServerTime:
         date = NOW + timedelta(seconds=self._clock.now) + ahead

@@ -58,7 +58,7 @@ class Replica:
         """The durations of the next writes, in place of ``write``."""
         self.is_refused = False
         self.requests, self.terms = [], 0
-        self.time = ServerTime(now)
+        self.time = ServerTime()
 
     @property
     def acts(self):
