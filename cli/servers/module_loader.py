@@ -13,7 +13,7 @@ import sys
 from collections.abc import Sequence
 from importlib.machinery import ModuleSpec, PathFinder, SourceFileLoader
 from types import FunctionType, ModuleType
-from typing import Final, override
+lazy from typing import Final
 
 UNUSED: Final = (
     "aiohttp.client_middleware_digest_auth",
@@ -22,7 +22,6 @@ UNUSED: Final = (
     "aiohttp.web_ws",
     "argparse",
     "cryptography.hazmat.primitives.serialization.ssh",
-    "idna",
     "msgspec._json_schema",
     "netrc",
 )
@@ -36,6 +35,7 @@ _LAZY_BY_COMMAND: Final[frozendict[str, tuple[str, ...]]] = frozendict(
         "controller.add_ons.cluster_autoscaler.add_on",
         "controller.add_ons.node_health.add_on",
     ),
+    supervise=("typing",),
 )
 
 
@@ -75,7 +75,6 @@ class _Loader(SourceFileLoader):
         super().__init__(name, path)
         self._lazy_modules = lazy_modules
 
-    @override
     def exec_module(self, module: ModuleType) -> None:
         vars(module)["__lazy_modules__"] = self._lazy_modules
         super().exec_module(module)

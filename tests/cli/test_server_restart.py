@@ -90,3 +90,12 @@ def test_servers_import_no_command_line_library(monkeypatch, tmp_path, arguments
         usher.main(arguments, standalone_mode=False)
     command = [sys.executable, "-c", _LIST_IMPORTS]
     assert subprocess.check_output(command, input=captured.value.code).split() == []
+
+
+def test_supervisor_does_not_import_typing():
+    program = (
+        "import sys; from cli.servers.process import install_module_loader\n"
+        "install_module_loader('supervise'); import cli.supervision.running\n"
+        "print('typing' in sys.modules)"
+    )
+    assert subprocess.check_output([sys.executable, "-c", program], text=True) == "False\n"
