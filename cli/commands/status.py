@@ -1,8 +1,7 @@
 """``usher status``: show the evictions in progress."""
 
-from collections.abc import Awaitable, Callable, Iterator
+from collections.abc import Iterator
 from contextlib import suppress
-from functools import partial
 from typing import Annotated, Final, Literal
 
 import click
@@ -16,12 +15,9 @@ from cli.connection.namespaces import confirm_namespace, reject_missing_namespac
 from cli.manifests.snapshots import COMMAND
 from cli.manifests.sources import Source
 from cli.status.from_dump import overview_of_dump
-from cli.status.live import StatusCache
 from cli.status.nodes import NodeStatusCache
-from cli.status.overview import PartialPod, PodFilter
 from cli.status.selecting import NODE, StatusQuery, resolve_pod_filter
-from cli.status.showing import follow, show_once
-from cli.status.showing import show as show_overview
+from cli.status.showing import follow, show
 from cli.terminal.exits import CLEAN, INTERNAL, InputError
 from cluster import clock
 from cluster.client import Cluster
@@ -29,8 +25,6 @@ from cluster.connection.kubeconfig import Kubeconfig
 from cluster.failures import Forbidden, NotFound
 from cluster.resources import NODES
 from drain.objects.key import Key
-
-type Show = Callable[[StatusCache[PartialPod], PodFilter], Awaitable[None]]
 
 _EPILOG: Final = """\b
 Examples:
@@ -77,19 +71,19 @@ def command(options: StatusOptions) -> int:
         now = options.now or clock.now()  # offline, so no API server time
         source = Source(options.filename)
         namespace = "" if options.all_namespaces else options.namespace or ""
-        show_overview(overview_of_dump(source, options.names, namespace, now), as_json=as_json)
+        show(overview_of_dump(source, options.names, namespace, now), as_json=as_json)
         return CLEAN
     kubeconfig = options.load_kubeconfig()
     is_explicit = bool(options.namespace or options.all_namespaces)
     query = StatusQuery(
         options.names, options.resolve_namespace(kubeconfig), is_explicit, options.leases()
     )
-    show = partial(follow if options.watch else show_once, as_json=as_json)
-    return run(_show_cluster_status(kubeconfig, query, show), page="docs/draining.md")
+    work = _show_cluster_status(kubeconfig, query, watch=options.watch, as_json=as_json)
+    return run(work, page="docs/draining.md")
 
 
 async def _show_cluster_status(
-    kubeconfig: Kubeconfig | None, query: StatusQuery, show: Show
+    kubeconfig: Kubeconfig | None, query: StatusQuery, *, watch: bool, as_json: bool
 ) -> int:
     async with connect(kubeconfig, "usher-status") as cluster:
         pod_filter = await resolve_pod_filter(cluster, query)
@@ -101,7 +95,10 @@ async def _show_cluster_status(
                 raise InputError(await _describe_missing(cluster, pod))
         if not cache.pods():
             await confirm_namespace(cluster, pod_filter.namespace)
-        await show(cache, pod_filter)
+        if watch:
+            await follow(cache, pod_filter, as_json=as_json)
+        else:
+            show(cache.overview(pod_filter), as_json=as_json)
         return CLEAN if cache.has_listed_evictions else INTERNAL
 
 

@@ -1,7 +1,7 @@
 """Read a cluster's nodes, pods, EvictionRequests, PDBs and rate limit state for ``usher nodes``."""
 
 from collections.abc import Callable, Sequence
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from datetime import datetime
 from typing import Any, Final
 
@@ -27,26 +27,20 @@ _DOCS_PAGE: Final = "docs/node-health.md"
 """The page with the RBAC role for this command."""
 
 
-@dataclass(frozen=True, slots=True)
-class LiveClusterState:
-    dump: ClusterState
-    now: datetime
-    """The API server's time."""
-
-
 def read_live_cluster(
     kubeconfig: Kubeconfig | None, requester: str, leases: Sequence[Key]
-) -> LiveClusterState:
+) -> tuple[ClusterState, datetime]:
     """List nodes, pods, PDBs and requests, and read rate limits from the controller's Lease.
 
-    Missing optional data is reported on standard error. Raises InputError or ClusterError.
+    Also return the API server's time. Missing optional data is reported on standard error.
+    Raises InputError or ClusterError.
     """
     return run(_read_cluster(kubeconfig, requester, leases), page=_DOCS_PAGE)
 
 
 async def _read_cluster(
     kubeconfig: Kubeconfig | None, requester: str, leases: Sequence[Key]
-) -> LiveClusterState:
+) -> tuple[ClusterState, datetime]:
     builder = ClusterStateBuilder(requester)
     async with connect(kubeconfig, "usher-nodes") as cluster:
         await _for_each_object(cluster, NODES, builder.add_node)
@@ -68,7 +62,7 @@ async def _read_cluster(
         lease = await _read_lease(cluster, leases)
         state = builder.build_from_cluster(_rate_limit_state(lease) if lease else None)
         is_paused = lease is not None and read_pause_state(lease) is not None
-        return LiveClusterState(replace(state, is_paused=is_paused), cluster.time.now())
+        return replace(state, is_paused=is_paused), cluster.time.now()
 
 
 async def _for_each_object(

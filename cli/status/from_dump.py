@@ -9,7 +9,7 @@ from cli.manifests.snapshots import read_snapshot
 from cli.manifests.sources import Source
 from cli.status.overview import Overview, PartialPod, pod_evictions, summarize_pod
 from cli.status.selecting import NODE, split_pods_and_nodes
-from cli.status.summary import HELD_PODS, with_unlisted
+from cli.status.summary import HELD_PODS
 from cli.terminal.exits import InputError
 from cluster.files.content import MAX_DUMP_BYTES
 from controller.eviction.planning.snapshot import Snapshot
@@ -69,15 +69,15 @@ def overview_of_dump(
         unknown.append(_NO_HOLDS)
     if has_old_holds := any(each.is_waiting and is_silent(each, now) for each in holds):
         unknown.append(_OLD_HOLDS)
-    overview = Overview(
+    return Overview(
         now=now,
         leadership=None,
         evictions=list(filter(pod_filter.matches, in_namespace)),
         present=frozenset(pod.uid for pod in pods.values()),
         unknown=tuple(unknown),
-        namespace=namespace,
+        lacks_holds=has_old_holds,
+        selection=pod_filter,
     )
-    return with_unlisted(overview._replace(selection=pod_filter), holds=has_old_holds)
 
 
 def _dump_has_pod(pod: Key, pods: Collection[Key]) -> bool:

@@ -165,8 +165,6 @@ class Overview(NamedTuple):
     """The UIDs of all existing pods."""
     unknown: Sequence[str] = ()
     """What could not be read and why, usually a missing RBAC permission."""
-    namespace: str = ""
-    """The namespace that was searched; empty for all."""
     remaining: Sequence[PodOnCordonedNode] = ()
     """The other pods of the selected nodes that are being drained."""
     lacks_evictions: bool = False

@@ -13,7 +13,7 @@ from cli.status.changes import changes
 from cli.status.lines import change_line, overview_lines
 from cli.status.live import StatusCache
 from cli.status.overview import Overview, PodFilter
-from cli.status.summary import describe_scope, scope_of
+from cli.status.summary import describe_scope
 from cli.status.table import render
 from cli.terminal.log_lines import echo_inert
 from rules.text.hazards import find_hazards
@@ -22,10 +22,6 @@ _TICK_SECONDS: Final = 1.0
 """How often the table is redrawn to update ages."""
 _DEBOUNCE_SECONDS: Final = 0.2
 """The minimum time between updates, because a drain changes hundreds of objects at once."""
-
-
-async def show_once(observer: StatusCache[Any], selection: PodFilter, *, as_json: bool) -> None:
-    show(observer.overview(selection), as_json=as_json)
 
 
 def show(overview: Overview, *, as_json: bool) -> None:
@@ -38,7 +34,7 @@ def show(overview: Overview, *, as_json: bool) -> None:
     else:
         echo_inert("\n".join(overview_lines(overview)))
         if overview.evictions:  # otherwise the lines have a summary
-            _print_scope(scope_of(overview))
+            _print_scope(overview.selection)
         _explain_hazards(overview)
         _print_read_errors(overview)
 

@@ -18,13 +18,9 @@ def with_unlisted(overview: Overview, *, evictions: bool = False, holds: bool = 
     )
 
 
-def scope_of(overview: Overview) -> PodFilter:
-    return overview.selection._replace(namespace=overview.namespace)
-
-
 def summarize(overview: Overview) -> str:
     """Return the summary line, which rules out evictions only if all of them can be listed."""
-    scope = scope_of(overview)
+    scope = overview.selection
     if not (overview.evictions or overview.remaining):
         none_found = f"No evictions found{describe_scope(scope)}"
         if overview.lacks_evictions:

@@ -6,8 +6,9 @@ import shlex
 import pytest
 from msgspec import to_builtins
 
-from cli.forecast.prediction.coverage import is_covered_by_policy
+from cli.forecast.prediction.coverage import is_covered
 from cli.forecast.preflight.check import PreflightContext
+from cli.forecast.state import ClusterState
 from cluster.failures import ClusterFailure
 from cluster.responses.denials import is_from_gate
 from rules.model.decode import decode_model
@@ -108,7 +109,7 @@ def test_cluster_policy_covers_the_namespaces_that_it_selects_as_the_forecast_sa
         stored = _store(release.cluster, CLUSTER_POLICIES, "ClusterResponderPolicy", name, spec)
         policies = (decode_model(ClusterResponderPolicy, stored),)
         context = PreflightContext(NOW, policies=policies, namespace_labels=labels)
-        assert {each for each in labels if is_covered_by_policy(each, context)} == expected
+        assert {each for each in labels if is_covered(each, ClusterState(context))} == expected
         for each in sorted(namespaces, key=lambda each: each not in expected):
             namespaces[each].wait_for("job", 403 if each in expected else 201)
         if expected:  # without a denial to wait for, the policy stays for the next round

@@ -17,12 +17,6 @@ from rules.model.policies import AnyPolicy, ClusterResponderPolicy
 from rules.policy.coverage import FAIL_CLOSED_LABEL, covers, is_coverage_policy, is_lifted
 
 
-def is_covered_by_policy(namespace: str, context: PreflightContext) -> bool:
-    """Decide for a gated namespace, under the chart's default values."""
-    is_covered = any(_covering_policies(namespace, context))
-    return is_covered and not is_lifted(context.labels_of(namespace))
-
-
 def is_covered(namespace: str, state: ClusterState) -> bool:
     """Whether all of a namespace's evictions fail unless the gate admits them."""
     is_labeled = is_lifted(state.context.labels_of(namespace))

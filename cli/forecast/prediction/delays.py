@@ -7,7 +7,7 @@ the same drain evicts.
 from collections import defaultdict
 from collections.abc import Iterator, Sequence
 
-from cli.forecast.prediction.outcome import Outcome, worst_outcome
+from cli.forecast.prediction.outcome import Outcome
 from cli.forecast.prediction.pods import PodForecast
 from cli.forecast.preflight.predicted_protection import (
     keeps_available,
@@ -26,10 +26,7 @@ def with_certain_delays(
     delayed = list(delayed_pods(evictions, state, is_pool=is_pool))
     nodes = {each.pod.spec.node_name for each in delayed if not each.result.wait.after}
     delayed += [e for e in evictions if e.result.wait.after and e.pod.spec.node_name in nodes]
-    held = {
-        each.pod.key: each._replace(outcome=worst_outcome((each.outcome, Outcome.HELD)))
-        for each in delayed
-    }
+    held = {each.pod.key: each.at_best(Outcome.HELD) for each in delayed}
     return [held.get(each.pod.key, each) for each in evictions]
 
 

@@ -4,7 +4,7 @@ from collections import defaultdict
 from collections.abc import Iterable, Sequence
 
 from cli.forecast.objects.pdb_index import pdb_key
-from cli.forecast.prediction.outcome import Outcome, worst_outcome
+from cli.forecast.prediction.outcome import Outcome
 from cli.forecast.prediction.pods import PodForecast
 from cli.forecast.preflight.check import PreflightContext
 from drain.disruption.pdb_outlook import is_healthy
@@ -26,9 +26,7 @@ def with_spent_pdbs(
         for each in pods
     }
     return [
-        each._replace(outcome=worst_outcome((each.outcome, outcomes[each.pod.key])))
-        if each.pod.key in outcomes
-        else each
+        each.at_best(outcomes[each.pod.key]) if each.pod.key in outcomes else each
         for each in evictions
     ]
 

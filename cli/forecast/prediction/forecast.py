@@ -196,8 +196,7 @@ def _wait_for_replacements(forecast: Forecast) -> Forecast:
 def _with_stranding(forecast: PodForecast, stranding: Stranding | None) -> PodForecast:
     if stranding is None or not forecast.waits_for_replacements:
         return forecast
-    outcome = worst_outcome((forecast.outcome, stranding.outcome))
-    return forecast._replace(outcome=outcome, is_stranded=stranding.awaited.most > 0)
+    return forecast.at_best(stranding.outcome)._replace(is_stranded=stranding.awaited.most > 0)
 
 
 def _doubt_surges(forecast: Forecast) -> Forecast:
@@ -212,7 +211,7 @@ def _doubt_surges(forecast: Forecast) -> Forecast:
 def _with_obstacle(forecast: PodForecast, obstacle: SurgeObstacle | None) -> PodForecast:
     is_doubtful = forecast.has_surge and obstacle is not None and not obstacle.is_certain
     if is_doubtful and has_finding(forecast.result, "spent-budget"):
-        return forecast._replace(outcome=worst_outcome((forecast.outcome, Outcome.MAY_BLOCK)))
+        return forecast.at_best(Outcome.MAY_BLOCK)
     return forecast
 
 
@@ -277,8 +276,7 @@ def _put_pods_last(forecast: Forecast) -> Forecast:
         for each, result in zip(group, results, strict=True):
             if result.wait.after:
                 outcome = Outcome.HELD if result.wait.holds_now else Outcome.EVICTED
-                outcome = worst_outcome((each.outcome, outcome))
-                last[each.pod.key] = each._replace(result=result, outcome=outcome)
+                last[each.pod.key] = each.at_best(outcome)._replace(result=result)
     return replace(forecast, evictions=[last.get(each.pod.key, each) for each in evictions])
 
 

@@ -10,7 +10,7 @@ from typing import Final, NamedTuple
 
 from cli.forecast.objects.hold_storage import REQUEST_COUNT
 from cli.forecast.objects.quotas import ResourceQuota
-from cli.forecast.prediction.outcome import Outcome, worst_outcome
+from cli.forecast.prediction.outcome import Outcome
 from cli.forecast.prediction.pods import PodForecast
 from cli.forecast.state import ClusterState
 from drain.objects.key import Key
@@ -82,8 +82,5 @@ def gate_shortages(
 def with_quota_outcomes(evictions: Sequence[PodForecast], state: ClusterState) -> list[PodForecast]:
     short = gate_shortages(state, evictions)
     return [
-        each._replace(outcome=worst_outcome((each.outcome, Outcome.MAY_BLOCK)))
-        if each.pod.key in short
-        else each
-        for each in evictions
+        each.at_best(Outcome.MAY_BLOCK) if each.pod.key in short else each for each in evictions
     ]

@@ -2,7 +2,6 @@
 
 from collections.abc import Awaitable, Iterable, Sequence
 from dataclasses import replace
-from functools import partial
 
 import click
 
@@ -15,6 +14,7 @@ from cli.connection.running_controller.search import search_leases
 from cli.connection.unreadable import collect_unreadable, skip_and_report
 from cli.connection.upstream import why_upstream_is_unknown
 from cli.forecast.objects.hold_storage import SCHEMA_PATH, is_schema_outdated
+from cli.forecast.objects.pod_fields import decode_pod
 from cli.forecast.prediction.replicas import (
     ROLLOUTS,
     Rollout,
@@ -34,7 +34,7 @@ from cli.forecast.reading.preflight import (
 )
 from cli.forecast.reading.registration import with_registration
 from cli.forecast.reading.replacements import with_denied_replacements
-from cli.forecast.reading.scheduling import list_pods_with_gaps
+from cli.forecast.reading.scheduling import list_widely
 from cli.forecast.reading.surroundings import with_quotas, with_surroundings
 from cli.forecast.state import ClusterState
 from cli.terminal.exits import InputError
@@ -50,12 +50,12 @@ from cluster.installation.registration.webhooks import (
     WebhookConfiguration,
 )
 from cluster.reads import if_permitted
-from cluster.resources import DISRUPTION_BUDGETS, EVICTION_REQUESTS, EVICTIONS, Resource
+from cluster.resources import DISRUPTION_BUDGETS, EVICTION_REQUESTS, EVICTIONS, PODS
 from cluster.responses.decoding import RequestAttributes
 from controller.eviction.planning.deadline import deadline_failure_time
 from drain.objects.key import Key
 from drain.objects.pdb import Pdb
-from rules.model.api import ApiType, Eviction, EvictionRequest
+from rules.model.api import Eviction, EvictionRequest
 from rules.model.decode import decode
 from rules.rule_parts.mutation import ApiMode
 
@@ -86,7 +86,7 @@ class CheckClient(RegistrationClient):
         is_served = await self.serves(EVICTIONS)
         evictions = is_native = None
         if is_served:
-            evictions = await attempt(self._list_widely(EVICTIONS, Eviction, namespace, minor))
+            evictions = await attempt(list_widely(self, EVICTIONS, Eviction, namespace, minor))
             is_native = await attempt(self.is_built_in(EVICTIONS, namespace or "default"))
         found_leases = await attempt(search_leases(self, leases))
         leadership = _choose_leadership(found_leases) if found_leases else None
@@ -105,7 +105,7 @@ class CheckClient(RegistrationClient):
         holds = await attempt(list_holds(self, namespace))
         configurations = await attempt(self._list_configurations())
         other_pods: list[Forbidden] = []
-        pods = await attempt(list_pods_with_gaps(self, namespace, other_pods))
+        pods = await attempt(list_widely(self, PODS, decode_pod, namespace, other_pods))
         context = replace(context, holds=holds_by_pod_uid(holds or (), pods or ()))
         state = ClusterState(
             policies.add_to(context),
@@ -186,14 +186,6 @@ class CheckClient(RegistrationClient):
         except NotFound, ServerFailure:  # the schema is not published yet
             return state
         return replace(state, hold_storage=state.hold_storage._replace(is_outdated=is_outdated))
-
-    async def _list_widely[ModelT: ApiType](
-        self, resource: Resource, model: type[ModelT], namespace: str, denials: list[Forbidden]
-    ) -> tuple[ModelT, ...]:
-        """List all namespaces if permitted: responders are shared among them."""
-        list_in = partial(self.list, resource, model, on_unreadable=skip_and_report)
-        found = await if_permitted(list_in(""), denials)
-        return await list_in(namespace) if found is None else found
 
     async def _list_configurations(self) -> _Configurations:
         return {

@@ -5,7 +5,6 @@ from functools import partial
 from typing import Final
 
 from cli.connection.unreadable import skip_and_report
-from cli.forecast.objects.pod_fields import decode_pod
 from cli.forecast.objects.storage import CsiNode, Storage
 from cli.forecast.reading.replacements import read_templates
 from cli.forecast.scheduling.volumes import needed_drivers
@@ -13,23 +12,19 @@ from cli.forecast.state import ClusterState
 from cluster.client import Cluster
 from cluster.failures import Forbidden
 from cluster.reads import if_permitted
-from cluster.resources import PODS, Resource
-from drain.objects.pod import Pod
-from rules.model.api import ApiType, ObjectMeta
+from cluster.resources import Resource
+from cluster.responses.listing import Model
+from controller.add_ons.surge.deployments import MetadataOnlyObject
 
 _CSI_NODES: Final = Resource("storage.k8s.io", "v1", "csinodes")
 _CLAIMS: Final = Resource("", "v1", "persistentvolumeclaims")
 
 
-class _Claim(ApiType):
-    metadata: ObjectMeta = ObjectMeta()
-
-
-async def list_pods_with_gaps(
-    cluster: Cluster, namespace: str, denials: list[Forbidden]
-) -> tuple[Pod, ...]:
-    """List all namespaces if permitted, because their pods share the nodes."""
-    list_in = partial(cluster.list, PODS, decode_pod, on_unreadable=skip_and_report)
+async def list_widely[T](
+    cluster: Cluster, resource: Resource, model: Model[T], namespace: str, denials: list[Forbidden]
+) -> tuple[T, ...]:
+    """List all namespaces if permitted, because they share nodes and responders."""
+    list_in = partial(cluster.list, resource, model, on_unreadable=skip_and_report)
     found = await if_permitted(list_in(""), denials)
     return await list_in(namespace) if found is None else found
 
@@ -47,7 +42,9 @@ async def with_templates_and_storage(
         )
         storage = storage._replace(drivers={n.metadata.name: n.drivers for n in nodes or ()})
     if any(pod.claims for pod in pods):
-        read = cluster.list(_CLAIMS, _Claim, state.namespace, on_unreadable=skip_and_report)
+        read = cluster.list(
+            _CLAIMS, MetadataOnlyObject, state.namespace, on_unreadable=skip_and_report
+        )
         claims = (each.metadata for each in await if_permitted(read, denials) or ())
         deleted = frozenset((c.namespace, c.name) for c in claims if c.deletion_timestamp)
         storage = storage._replace(deleted_claims=deleted)

@@ -18,7 +18,11 @@ from cli.validation.objects.mentions import (
 from cli.validation.objects.misspellings import has_misspelling
 from cli.validation.objects.patch_targets import UNAPPLIED_PATCH, TargetLines, own_patch_key
 from cli.validation.objects.placeholders import has_directives
-from cli.validation.objects.responder_declarations import FIELD, find_responder_like_keys
+from cli.validation.objects.responder_declarations import (
+    FIELD,
+    ManifestKey,
+    find_responder_like_keys,
+)
 from cluster.files.documents import Document
 from cluster.files.positions import Step, format_field_path
 from rules.field import Path
@@ -128,7 +132,7 @@ class _Search:
         if key == FIELD and isinstance(value, list):
             yield _responders(_path(steps), value)
         elif key == RESPONDERS_ANNOTATION and _is_annotation(value, parent):
-            yield _responders(_annotation_path(parent), value)
+            yield _responders(ManifestKey(key, _path(parent)).path, value)
         elif has_mention(key):
             yield Unknown(_path(steps))
         else:
@@ -185,12 +189,6 @@ def _responders(path: Path, value: str | list[Any]) -> _Found:
 
 def _path(steps: Steps) -> Path:
     return Path(format_field_path(steps))
-
-
-def _annotation_path(parent: Steps) -> Path:
-    path = _path(parent)
-    is_map = path.endswith(("annotations", "labels"))
-    return path.key(RESPONDERS_ANNOTATION) if is_map else path.child(RESPONDERS_ANNOTATION)
 
 
 def _is_annotation(value: Any, parent: Steps) -> bool:
