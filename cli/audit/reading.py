@@ -137,7 +137,7 @@ def _as_manifest(kind: _AuditedKind, value: dict[str, Any]) -> Manifest:
 
 def _any_rule_applies(manifest: Manifest, schema: KindSchema) -> bool:
     """Whether any rule applies to the object. No rule applies to a pod without responders."""
-    return schema.model is not Pod or any(declared_responders(manifest.value, schema.root))
+    return schema.model is not api.Pod or any(declared_responders(manifest.value, schema.root))
 
 
 def _has_audited_owner(value: dict[str, Any]) -> bool:
