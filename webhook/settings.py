@@ -2,13 +2,11 @@
 
 import ssl
 from dataclasses import dataclass, field
-from datetime import timedelta
 from pathlib import Path
 from typing import Final
 
 from drain.objects.key import Key
 from rules.mutate import MUTATIONS
-from rules.rule_parts.installation import DEFAULT_WAIT_LIMIT, RECLAIM_TAINTS
 from rules.rule_parts.mutation import ApiMode
 from webhook.gate.decision import GateMode
 
@@ -57,6 +55,7 @@ take a few hundred bytes each."""
 class WebhookSettings:
     """The server's settings. Durations are in seconds and sizes in bytes.
 
+    Those that the controller shares are in :class:`rules.rule_parts.installation.Installation`.
     The class has no slots, so that the command line can read the defaults from it.
     """
 
@@ -95,19 +94,11 @@ class WebhookSettings:
     """What to do with evictions of pods that have responders; needs a cluster unless off."""
     gate_secret: str = field(default="", repr=False)
     """If set, only calls to ``/gate/<secret>`` start responders."""
-    gate_excluded_namespaces: tuple[str, ...] = ()
-    """Namespaces in which the gate admits every eviction."""
     gate_slots: bool = True
     """Whether the gate's requests wait for a slot from Usher's controller."""
     leases: tuple[Key, ...] = ()
     """Where the gate looks for the controller's Lease, to see a pause."""
-    wait_limit: timedelta = DEFAULT_WAIT_LIMIT
-    """The cap on every policy's ``wait.atMost``, as in the controller."""
     gate_mutating: bool = False
     """Whether the gate is registered as a mutating webhook, and so may return a patch."""
-    wait_probes: bool = False
-    """Whether the controller calls the endpoints of ``wait.until.httpGet``."""
     gate_secret_file: Path | None = None
     """File with the gate secret, reread while serving. ``gate_secret`` takes precedence."""
-    reclaim_taints: tuple[str, ...] = RECLAIM_TAINTS
-    """No policy holds the pods of a node with one of these taints."""

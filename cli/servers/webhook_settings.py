@@ -172,10 +172,6 @@ class ServeOptions(
             gate_slots=self.gate_slots,
             leases=self.leases(),
             gate_secret=self.gate_secret,
-            gate_excluded_namespaces=self.gate_exclude_namespace,
-            wait_limit=self.wait_limit,
             gate_mutating=self.gate_mutating,
-            wait_probes=self.wait_probes,
-            reclaim_taints=self.reclaim_taint,
             gate_secret_file=self.gate_secret_file,
         )

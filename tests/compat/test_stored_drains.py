@@ -117,7 +117,7 @@ async def taken_over(snapshot, pod, probe_problem="it answered 503"):
         patch.setattr(http_probe, "ask", ask)
         # The pod recorded with 773fa55d and later has a loopback address.
         patch.setattr(http_probe, "_pod_address", lambda _: "pod")
-        patch.setattr(simulated, "Replica", partial(Replica, wait_probes=True))
+        patch.setattr(simulated, "Replica", partial(Replica, probes=True))
         async with usher(
             takeover.world, installation=replace(WITHOUT_CHART, probes=True)
         ) as takeover.gate:

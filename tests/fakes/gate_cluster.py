@@ -5,6 +5,7 @@ import copy
 import json
 from collections.abc import AsyncGenerator, Callable, Iterator, Mapping
 from contextlib import contextmanager
+from dataclasses import replace
 from datetime import datetime, timedelta
 from pathlib import Path
 from typing import Any, Final
@@ -25,6 +26,7 @@ from cluster.resources import (
 )
 from cluster.responses.listing import ListQuery
 from drain.objects.key import Key
+from rules.evaluate import EnforcementPolicy
 from rules.model.api import RESPONDERS_ANNOTATION
 from rules.model.lifecycle.request_metadata import GATE_LABEL, QUEUE_ANNOTATIONS
 from tests.builders.reviews import NOW, POD_UID, Json, eviction, review
@@ -254,6 +256,11 @@ class World(SteadyConnection, FakeLists):
                     mark = {"metadata": {"resourceVersion": str(told)}}
                     yield WatchEvent("BOOKMARK", Raw(json.dumps(mark).encode()))
             await asyncio.sleep(0.005)
+
+
+def installed(policy: EnforcementPolicy = EnforcementPolicy(), **changes: Any) -> EnforcementPolicy:
+    """Return ``policy`` with these changes to its installation."""
+    return replace(policy, installation=replace(policy.installation, **changes))
 
 
 @contextmanager

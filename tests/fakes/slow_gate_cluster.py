@@ -2,6 +2,7 @@
 
 import asyncio
 import json
+from dataclasses import replace
 from datetime import timedelta
 from pathlib import Path
 from types import SimpleNamespace
@@ -13,6 +14,7 @@ from cluster.resources import NODES, PODS, POLICIES
 from drain.objects.key import Key
 from rules.evaluate import EnforcementPolicy
 from rules.model.api import RESPONDERS_ANNOTATION
+from rules.rule_parts.installation import WITHOUT_CHART
 from tests.builders.reviews import NOW, review
 from tests.builders.webhook import wire_webhook
 from tests.fakes import gate_cluster as instant
@@ -79,11 +81,9 @@ class Replica:
             gate=GateMode.HOLD,
             gate_secret=SECRET,
             leases=LEASES,
-            wait_probes=True,
         )
-        self._handlers, self.gate, _ = wire_webhook(
-            settings, EnforcementPolicy(), LookupClient(world)
-        )
+        policy = EnforcementPolicy(installation=replace(WITHOUT_CHART, probes=True))
+        self._handlers, self.gate, _ = wire_webhook(settings, policy, LookupClient(world))
 
     async def evict(self, pod):
         """Call both of the chart's webhooks. Return the denial's message, or "" if both admit."""

@@ -2,6 +2,7 @@
 
 import asyncio
 import json
+from dataclasses import replace
 from datetime import timedelta
 from pathlib import Path
 from types import SimpleNamespace
@@ -12,6 +13,7 @@ from cluster.resources import EVENTS, LEASES
 from cluster.responses.listing import ListQuery
 from drain.objects.key import Key
 from rules.evaluate import EnforcementPolicy
+from rules.rule_parts.installation import WITHOUT_CHART
 from rules.text.times import format_time
 from tests.builders import served_objects
 from tests.builders.reviews import review
@@ -253,12 +255,14 @@ class _GateRequest(dict):
 class Replica:
     """One webhook replica: its request handler with the deadline, but no sockets."""
 
-    def __init__(self, world, loss=0.0, controller="", **options):
+    def __init__(self, world, loss=0.0, controller="", **installed):
         lookups = LookupClient(GateLink(world, loss))
         settings = WebhookSettings(
-            certificate=Path(), key=Path(), gate=GateMode.HOLD, leases=(LEASE,), **options
+            certificate=Path(), key=Path(), gate=GateMode.HOLD, leases=(LEASE,)
         )
-        policy = EnforcementPolicy(controllers=frozenset({controller}))
+        policy = EnforcementPolicy(
+            controllers=frozenset({controller}), installation=replace(WITHOUT_CHART, **installed)
+        )
         handlers, self.gate, _ = wire_webhook(settings, policy, lookups)
         routes = handlers.application().router.routes()
         self._handle = next(each.handler for each in routes if each.resource.canonical == GATE_PATH)

@@ -10,7 +10,7 @@ from rules.admission.prediction import pod_settings_digest
 from rules.evaluate import EnforcementPolicy
 from tests.builders.reviews import review
 from tests.e2e.waiting import eventually
-from tests.fakes.gate_cluster import FAILOVER, World, gated
+from tests.fakes.gate_cluster import FAILOVER, World, gated, installed
 from webhook.gate.decision import GateMode
 
 SECRET = "s3cret" * 6
@@ -73,7 +73,7 @@ def test_gate_without_a_secret_logs_a_warning_and_creates_requests_on_either_pat
 
 
 def test_excluded_namespaces_are_admitted_without_a_lookup(tmp_path, world):
-    with gated(tmp_path, world, gate_excluded_namespaces=("default",)) as site:
+    with gated(tmp_path, world, policy=installed(excluded_namespaces=("default",))) as site:
         assert site.call(EVICTION, target="/gate").response["allowed"]
     assert world.writes() == []
     assert "get pods/web-0" not in world.asked
@@ -163,7 +163,7 @@ def _probe(**request):
         ({}, "/gate", "mode=hold secret=unset"),
         ({"gate_secret": SECRET}, f"/gate/{SECRET}", "mode=hold secret=valid"),
         ({"gate_secret": SECRET}, "/gate", "mode=hold secret=wrong"),
-        ({"gate_excluded_namespaces": ("default",)}, "/gate", "mode=off secret=unset"),
+        ({"policy": installed(excluded_namespaces=("default",))}, "/gate", "mode=off secret=unset"),
     ],
 )
 def test_dry_run_for_the_probe_pod_reports_the_gate_state(tmp_path, settings, target, state):

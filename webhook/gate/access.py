@@ -41,7 +41,7 @@ class GateAuthenticator:
         self._gate = gate
         self._policy = policy
         self._disabled_gate = DisabledGate(metrics)
-        self._excluded = frozenset(settings.gate_excluded_namespaces)
+        self._excluded = frozenset(policy.installation.excluded_namespaces)
         self._mode = settings.gate
         self._has_client_ca = settings.client_ca is not None
         self._is_mutating = settings.gate_mutating

@@ -26,21 +26,25 @@ from cluster.client import Cluster
 from cluster.drain.hold.nodes import NodeReader
 from cluster.drain.hold.pdbs import read_pdb_problem
 from cluster.failures import ClusterFailure
+from cluster.reads import get_or_none
+from cluster.resources import PODS
 from drain.disruption.workload_protection import SURGE
 from drain.hold.clock import reset_clocks
 from drain.hold.node import NodeState
 from drain.hold.phases import HoldInputs, decide_hold, rests_on_pdb
-from drain.hold.pod_view import is_at_work, waiting_pod
+from drain.hold.pod_view import is_at_work, observe_pod, waiting_pod
 from drain.hold.responders import has_disruption_started, has_surge_ended
 from drain.objects.key import Key
+from drain.objects.pod import Pod
 from drain.objects.tolerations import Toleration
 from rules.model.api import PodReference
-from rules.model.decode import DecodeError
-from rules.model.facts import PodToEvict, PodToEvictLookup
+from rules.model.decode import DecodeError, decode
+from rules.model.facts import PodToEvict
 from rules.model.hold_record import CLOCK_ERROR, EvictionHold, WorkloadStatus
 from rules.model.lifecycle.progress import AWAITING_RETRY_MESSAGE
 from rules.model.lifecycle.states import CLOCK_SKEW
 from rules.model.policies import WAIT_RESPONDER, AnyPolicy
+from rules.rule_parts.installation import Installation
 from webhook.gate import messages
 from webhook.gate.cache import GateCache
 from webhook.gate.call_reads import CallReads
@@ -63,7 +67,7 @@ from webhook.gate.gathered import (
     needs_uncached_read,
     predecessor,
 )
-from webhook.gate.live_state import UncachedReader
+from webhook.gate.pause import PauseReader
 from webhook.gate.replacements import ReplacementPredictor
 from webhook.gate.shared_pdbs import SharedPdbs
 from webhook.gate.writes.background import WriteError
@@ -82,6 +86,7 @@ class Gatherer:
     def __init__(
         self,
         settings: WebhookSettings,
+        installation: Installation,
         *,
         cluster: Cluster,
         cache: GateCache,
@@ -91,11 +96,12 @@ class Gatherer:
         replacements: ReplacementPredictor,
     ) -> None:
         self._settings = settings
+        self._installation = installation
         self._cluster = cluster
         self._cache = cache
         self._policies = policies
-        self._uncached = UncachedReader(cluster, settings.leases)
-        self.find_lease = self._uncached.find_lease
+        self._pause = PauseReader(cluster, settings.leases)
+        self.find_lease = self._pause.find_lease
         self._nodes = nodes
         self._pdbs = pdbs
         self._replacements = replacements
@@ -244,8 +250,7 @@ class Gatherer:
         if node and predecessor(call, self._earlier_calls(call), cached.target):
             self._read_uncached_node(reads, node)
         eviction = self._refresh_eviction(call, reads, cached)
-        lookup = PodToEvictLookup(call.namespace, call.name)
-        target, tolerations = await self._uncached.get_pod_and_tolerations(lookup)
+        target, tolerations = await self._read_pod(call)
         if eviction:
             await eviction
         if await self._is_retry_for_replaced_pod(call, reads, target, tolerations):
@@ -348,8 +353,17 @@ class Gatherer:
             return cached
         return await reads.once("policies", self._policies.read_or_recall, call.namespace)
 
+    async def _read_pod(
+        self, call: EvictionCall
+    ) -> tuple[PodToEvict | None, tuple[Toleration, ...]]:
+        document = await get_or_none(self._cluster, PODS, Key(call.namespace, call.name))
+        if document is None:
+            return None, ()
+        pod = decode(Pod, document)
+        return observe_pod(pod), pod.spec.tolerations
+
     def _read_pause(self, reads: CallReads) -> asyncio.Task[str | None]:
-        return reads.once("pause", self._uncached.pause_reason)
+        return reads.once("pause", self._pause.read)
 
     def _read_hold(self, reads: CallReads, hold: EvictionHold) -> asyncio.Task[EvictionHold]:
         return reads.once(("hold", hold.metadata.name), self._cache.holds.refresh, hold)
@@ -389,7 +403,7 @@ class Gatherer:
         is_final: bool,
     ) -> GatheredState:
         """Add the pod's record and what its policies say. ``is_final`` may release the pod."""
-        progress, settings = gathered.progress, self._settings
+        progress = gathered.progress
         eviction = progress.eviction if policies else None
         hold = self._cache.hold_of(call.namespace, gathered.pod(call.name), target.node, eviction)
         if policies and self._cache.holds.is_stale:
@@ -399,8 +413,8 @@ class Gatherer:
             waiting_pod(
                 target, policies, hold, partial(self._cache.holds.of_workload, call.namespace)
             ),
-            cap=settings.wait_limit,
-            has_probes=settings.wait_probes,
+            cap=self._installation.wait_limit,
+            has_probes=self._installation.probes,
             trusted_since=self._trusted_since(call),
             is_disrupted=may_be_out_of_service(gathered.found, progress),
             has_surge_ended=has_surge_ended(progress.eviction),

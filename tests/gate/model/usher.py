@@ -89,7 +89,7 @@ class Usher:
 
     async def _run_gate(self, number):
         installed = self._settings.installation
-        options = {"wait_probes": installed.probes, "wait_limit": installed.wait_limit}
+        options = {"probes": installed.probes, "wait_limit": installed.wait_limit}
         while True:
             self._replicas[number] = Replica(self._world, self._loss, controller="usher", **options)
             await self._until_restart(self._replicas[number].gate.run())

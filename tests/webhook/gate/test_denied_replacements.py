@@ -15,7 +15,7 @@ from rules.pod.responder_lists import OWN_RESPONDERS
 from rules.rule import Enforcement
 from tests.builders.grants import AHEAD, LEDGER, grant_flags
 from tests.builders.reviews import POD_UID, metadata
-from tests.fakes.gate_cluster import FAILOVER, World, call, gated
+from tests.fakes.gate_cluster import FAILOVER, World, call, gated, installed
 from tests.webhook.gate.calls import MESH, denial, hold_message
 from tests.webhook.running import eventually
 from webhook.gate.decision import GateMode
@@ -54,7 +54,7 @@ def test_pod_is_held_with_the_remedy_until_its_hold_is_annotated(world, tmp_path
         ({"metadata": OWNED}, {"gate": GateMode.WARN}),
         ({"metadata": OWNED}, {"policy": EnforcementPolicy(audit_only=True)}),
         ({"metadata": OWNED}, {"policy": EnforcementPolicy(break_glass={"on-call"})}),
-        ({"metadata": OWNED}, {"gate_excluded_namespaces": ("default",)}),
+        ({"metadata": OWNED}, {"policy": installed(excluded_namespaces=("default",))}),
     ],
     ids=["bare", "finished", "gate=warn", "audit-only", "break-glass", "skipped"],
 )

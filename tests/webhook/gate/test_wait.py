@@ -27,7 +27,16 @@ from rules.model.policies import SURGE_RESPONDER, WAIT_RESPONDER
 from rules.policy.conditions.annotations import DO_NOT_DISRUPT
 from rules.text.times import format_time
 from tests.builders.reviews import NOW, POD_UID
-from tests.fakes.gate_cluster import FAILOVER, World, call, ended, gated, merged, under_way
+from tests.fakes.gate_cluster import (
+    FAILOVER,
+    World,
+    call,
+    ended,
+    gated,
+    installed,
+    merged,
+    under_way,
+)
 from tests.webhook.gate.calls import OTHER_UID, annotations, begin, denial, hold_message
 from tests.webhook.running import eventually
 from webhook.gate.decision import GateMode
@@ -47,7 +56,7 @@ def world():
 
 @pytest.fixture
 def site(world, tmp_path):
-    with gated(tmp_path, world, policy=POLICY, wait_probes=True) as running:
+    with gated(tmp_path, world, policy=installed(POLICY, probes=True)) as running:
         yield running
 
 
@@ -194,7 +203,7 @@ def test_retries_are_recorded_once_in_five_minutes(world, site):
 
 def test_denial_says_when_the_cluster_wide_wait_limit_shortens_the_policys_limit(world, tmp_path):
     put_runner(world)
-    with gated(tmp_path, world, wait_limit=timedelta(hours=1)) as site:
+    with gated(tmp_path, world, policy=installed(wait_limit=timedelta(hours=1))) as site:
         assert "(controller.waitLimit caps its atMost at 1h)" in denial(call(site))
 
 
@@ -258,7 +267,7 @@ def test_gate_counts_the_hold_time_limit_from_the_start_of_an_existing_eviction(
     put_runner(world, WAIT_RESPONDER)
     world.put(EVICTIONS, waiting_eviction(active, NOW - timedelta(hours=3)))
     # The gate starts afterwards, or a call could overtake the watch and start a new clock.
-    with gated(tmp_path, world, policy=POLICY, wait_probes=True) as site:
+    with gated(tmp_path, world, policy=installed(POLICY, probes=True)) as site:
         eventually(lambda: "13:00:00Z at most" in denial(call(site, userInfo=user)))
         eventually(lambda: is_marked(world))
         assert world.holds()[0]["status"].get("requested", False) is (user == USHER)
@@ -512,7 +521,7 @@ def test_passed_http_probe_releases_the_pod_for_a_few_seconds(world, tmp_path):
         assert "(probes are off" in denial(call(site))
         eventually(world.holds)
     (tmp_path / "on").mkdir()
-    with gated(tmp_path / "on", world, wait_probes=True) as site:
+    with gated(tmp_path / "on", world, policy=installed(probes=True)) as site:
         world.patch_hold(status={"probeProblem": "it answered 503"})
         eventually(lambda: "port admin answers 200 (it answered 503)" in denial(call(site)))
         world.patch_hold(status={"probeProblem": None, "probePassedTime": format_time(NOW)})

@@ -28,7 +28,7 @@ async def usher(world, lease=None, **settings):
     """Run the gate and a controller, and yield the gate."""
     options = {"workers": 2, "stand_down": False, "annotate_held_nodes": True} | settings
     link = NodeLink(world, 0)
-    replica = Replica(world, wait_probes="wait" in settings and settings["wait"].probes)
+    replica = Replica(world, probes="wait" in settings and settings["wait"].probes)
     controller = app.Controller(link, app.Settings(None, "c", lease, **options), Metrics())
     async with asyncio.TaskGroup() as group:
         tasks = list(map(group.create_task, (controller.watch_and_reconcile(), replica.gate.run())))
