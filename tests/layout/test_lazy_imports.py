@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.layout.test_module_names import PACKAGES
+from tests.layout.packages import PACKAGES
 from tools import ROOT
 
 _SOURCES = {

@@ -1,8 +1,7 @@
 """Only the SDK has a public API, so only its modules have leading underscores."""
 
+from tests.layout.packages import PACKAGES
 from tools import ROOT
-
-PACKAGES = ("certs", "cli", "cluster", "controller", "drain", "rules", "webhook")
 
 
 def modules(folder):

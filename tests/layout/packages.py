@@ -1,0 +1,3 @@
+"""The product's packages, apart from the SDK."""
+
+PACKAGES = ("certs", "cli", "cluster", "controller", "drain", "rules", "webhook")
