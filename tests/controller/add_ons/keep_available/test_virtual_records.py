@@ -52,7 +52,8 @@ def test_cache_keeps_no_annotation_and_shares_the_workload_between_replicas():
     first, second = cached("shop", 0).value, cached("shop", 1).value
     assert first.health.workload == SHOP.name
     assert first.health is second.health
-    assert first.kept == b"host/shop-0/uid-0"
+    assert first.kept is second.kept
+    assert b"annotations" not in first.kept
 
 
 @pytest.mark.parametrize(
