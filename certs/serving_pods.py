@@ -5,16 +5,13 @@ Without one, the calls fail anyway, and waiting only makes that last longer.
 """
 
 from collections.abc import Iterable
-from typing import Final
 
 from cluster.client import Cluster, Document
 from cluster.installation.registration.webhooks import WebhookConfiguration
-from cluster.resources import Resource
+from cluster.resources import ENDPOINT_SLICES
 from cluster.responses.listing import as_document
 from drain.objects.key import Key
 from rules.model.decode import decode
-
-_ENDPOINT_SLICES: Final = Resource("discovery.k8s.io", "v1", "endpointslices")
 
 
 async def may_be_served(cluster: Cluster, configurations: Iterable[Document]) -> bool:
@@ -36,7 +33,7 @@ async def may_be_served(cluster: Cluster, configurations: Iterable[Document]) ->
 
 async def _may_have_serving_pod(cluster: Cluster, service: Key) -> bool:
     selector = f"kubernetes.io/service-name={service.name}"
-    slices = await cluster.list(_ENDPOINT_SLICES, as_document, service.namespace, selector)
+    slices = await cluster.list(ENDPOINT_SLICES, as_document, service.namespace, selector)
     if not slices:
         # A Service without pods has an empty slice. This one is missing, new or an ExternalName.
         return True

@@ -42,6 +42,8 @@ def _escape_segment(name: str) -> str:
 
 PODS: Final = Resource("", "v1", "pods")
 NAMESPACES: Final = Resource("", "v1", "namespaces")
+CLAIMS: Final = Resource("", "v1", "persistentvolumeclaims")
+ENDPOINT_SLICES: Final = Resource("discovery.k8s.io", "v1", "endpointslices")
 NODES: Final = Resource("", "v1", "nodes")
 DISRUPTION_BUDGETS: Final = Resource("policy", "v1", "poddisruptionbudgets")
 SECRETS: Final = Resource("", "v1", "secrets")

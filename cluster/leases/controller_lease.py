@@ -10,6 +10,7 @@ from time import monotonic
 from typing import Final, NamedTuple, Protocol
 
 from cluster.client import Cluster, Document
+from cluster.event import ObjectReference, object_reference
 from cluster.failures import ClusterFailure
 from cluster.leases.leader_election import ElectionTimings, LeaderElector
 from cluster.leases.memory import LeaseMemory
@@ -90,7 +91,7 @@ class LeaderRole(Protocol):
         """The node health rate limits that the previous leader saved in the Lease, or ""."""
 
     @property
-    def reference(self) -> dict[str, str] | None:
+    def reference(self) -> ObjectReference | None:
         """An object reference to the held Lease, for Events."""
 
     @property
@@ -174,16 +175,11 @@ class ControllerElector(LeaderElector):
         return annotation(self.held_lease, RATE_LIMITS_ANNOTATION)
 
     @property
-    def reference(self) -> dict[str, str] | None:
+    def reference(self) -> ObjectReference | None:
         if self.held_lease is None:
             return None
-        return {
-            "apiVersion": "coordination.k8s.io/v1",
-            "kind": "Lease",
-            "namespace": self.key.namespace,
-            "name": self.key.name,
-            "uid": self.held_lease["metadata"].get("uid", ""),
-        }
+        uid = self.held_lease["metadata"].get("uid", "")
+        return object_reference("coordination.k8s.io/v1", "Lease", self.key, uid)
 
     @property
     def margin(self) -> timedelta:

@@ -6,13 +6,12 @@ from cachetools import TTLCache
 
 from cluster.client import Cluster
 from cluster.reads import get_or_none
-from cluster.resources import Resource
+from cluster.resources import CLAIMS
 from drain.disruption.surge import Claim
 from drain.objects.key import Key
 
 _CACHE_SIZE: Final = 4096
 _CACHE_SECONDS: Final = 10.0
-_CLAIMS: Final = Resource("", "v1", "persistentvolumeclaims")
 
 
 class ClaimReader:
@@ -24,7 +23,7 @@ class ClaimReader:
         """Return the claim, which has no access modes if it is missing. Raises ClusterFailure."""
         claim = self._claims.get(key)
         if claim is None:
-            found = await get_or_none(self._cluster, _CLAIMS, key) or {}
+            found = await get_or_none(self._cluster, CLAIMS, key) or {}
             # The status has the modes of the bound volume, which may exceed the requested ones.
             modes = found.get("status", {}).get("accessModes")
             modes = modes or found.get("spec", {}).get("accessModes")

@@ -5,16 +5,14 @@ Such a request evicts nothing more, but keeps its conditions. A script that appl
 """
 
 from collections.abc import Set as AbstractSet
-from typing import Final, NamedTuple
+from typing import NamedTuple
 
-from rules.model.api import GROUP, ConditionType, EvictionRequest, PodReference
+from rules.model.api import GROUP, EvictionRequest, PodReference
 from rules.model.facts import Facts, FreshPodLookup, Lookup, Permission
 from rules.model.lifecycle.request_metadata import wants_eviction
-from rules.model.lifecycle.states import is_condition_true
+from rules.model.lifecycle.states import FINAL_CONDITIONS, is_condition_true
 from rules.model.request import Operation, Request, User
 from rules.rule_parts.callers import classify_caller
-
-_OUTCOMES: Final = (ConditionType.TARGET_EVICTED, ConditionType.FAILED)
 
 
 class FinishedRequest(NamedTuple):
@@ -63,7 +61,7 @@ def finished_request(request: Request, controllers: AbstractSet[str]) -> Finishe
         return None
     if not (isinstance(new, EvictionRequest) and isinstance(old, EvictionRequest)):
         return None
-    is_finished = any(is_condition_true(old.status.conditions, each) for each in _OUTCOMES)
+    is_finished = any(is_condition_true(old.status.conditions, each) for each in FINAL_CONDITIONS)
     if not (is_finished and wants_eviction(new)) or old.spec.target.pod is None:
         return None
     caller = classify_caller(request.user or User(), controllers)

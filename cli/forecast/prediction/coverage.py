@@ -4,17 +4,19 @@ from collections.abc import Iterator
 
 from cli.forecast.preflight.check import PreflightContext
 from cli.forecast.state import ClusterState
-from cluster.installation.registration.outage_policies import (
-    Parameter,
-    denying,
-    is_managed_by_gke,
-)
+from cluster.installation.registration.outage_policies import Parameter, denying
 from cluster.installation.registration.probe import Probe
 from cluster.installation.registration.webhooks import GATE_WEBHOOKS
 from drain.objects.pod import Pod
 from rules.model.hold_record import Phase
 from rules.model.policies import AnyPolicy, ClusterResponderPolicy
-from rules.policy.coverage import FAIL_CLOSED_LABEL, covers, is_coverage_policy, is_lifted
+from rules.policy.coverage import (
+    FAIL_CLOSED_LABEL,
+    covers,
+    is_coverage_policy,
+    is_lifted,
+    is_managed_by_gke,
+)
 
 
 def is_covered(namespace: str, state: ClusterState) -> bool:

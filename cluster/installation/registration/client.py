@@ -4,7 +4,7 @@ from collections.abc import Iterable, Mapping
 from typing import Final
 
 from cluster.client import PROBE, Cluster, Document
-from cluster.connection.transport import HttpRequest
+from cluster.connection.transport import APPLY, HttpRequest
 from cluster.failures import NotFound, Rejected, ServerFailure, TooManyRequests
 from cluster.installation.patch_limits import ADMISSION_POLICIES, POLICY_BINDINGS
 from cluster.installation.registration.faults import Fault, Service
@@ -29,7 +29,7 @@ from cluster.installation.registration.probe import (
 )
 from cluster.installation.registration.webhooks import Webhook
 from cluster.reads import get_or_none
-from cluster.resources import NAMESPACES, POLICIES, Resource
+from cluster.resources import ENDPOINT_SLICES, NAMESPACES, POLICIES, Resource
 from cluster.responses.decoding import RequestAttributes
 from cluster.responses.listing import as_document
 from drain.objects.key import Key
@@ -38,8 +38,6 @@ from rules.model.policies import LabelSelector
 from rules.policy.selector_text import format_selector
 
 SERVICES: Final = Resource("", "v1", "services")
-_ENDPOINT_SLICES: Final = Resource("discovery.k8s.io", "v1", "endpointslices")
-_APPLY: Final = "application/apply-patch+yaml"
 _GATE_FAILURE: Final = 'gate.usher.dev":'
 """Part of the API server's error when it cannot call a gate that fails closed."""
 
@@ -53,7 +51,7 @@ class RegistrationClient(Cluster):
         if service["spec"].get("type") == "ExternalName":
             return None
         selector = f"kubernetes.io/service-name={key.name}"
-        slices = await self.list(_ENDPOINT_SLICES, as_document, key.namespace, selector)
+        slices = await self.list(ENDPOINT_SLICES, as_document, key.namespace, selector)
         endpoints = [endpoint for each in slices for endpoint in each.get("endpoints") or ()]
         return Service(
             frozenset(each["port"] for each in service["spec"].get("ports") or ()),
@@ -82,7 +80,7 @@ class RegistrationClient(Cluster):
         }
         call = RequestAttributes("patch", POLICIES, namespace)
         query = {"fieldManager": PROBE, "force": "true", "dryRun": "All"}
-        request = HttpRequest("PATCH", call, POLICIES.path(namespace, PROBE), query, policy, _APPLY)
+        request = HttpRequest("PATCH", call, POLICIES.path(namespace, PROBE), query, policy, APPLY)
         async with await self.send_with_reauth(request) as response:
             if any(WEBHOOK_ANSWER in each for each in response.headers.getall("Warning", ())):
                 return True  # even if another webhook denied the write

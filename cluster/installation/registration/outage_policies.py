@@ -14,6 +14,7 @@ from cluster.installation.registration.webhooks import (
 )
 from rules.model.api import ApiType, ObjectMeta
 from rules.model.policies import LabelSelector, selector_matches
+from rules.policy.coverage import is_managed_by_gke
 
 _DENIES_ANNOTATION: Final = "usher.dev/denies"
 _SKIPS_GKE: Final = "not-managed-by-gke"
@@ -127,10 +128,6 @@ class OutagePolicy(NamedTuple):
 
     def _has_condition(self, name: str) -> bool:
         return any(each.name == name for each in self._spec.match_conditions)
-
-
-def is_managed_by_gke(namespace: str) -> bool:
-    return namespace == "gke-gmp-system" or namespace.startswith("gke-managed-")
 
 
 def denying(policies: Iterable[OutagePolicy]) -> list[OutagePolicy]:

@@ -11,7 +11,7 @@ from cluster.caches.store import Store
 from cluster.client import Cluster, Document
 from cluster.drain.hold.nodes import LABEL_SECONDS, NodeReader
 from cluster.reads import get_or_none
-from cluster.resources import PODS, Resource
+from cluster.resources import CLAIMS, PODS, Resource
 from controller.eviction.caches import PodCacheEntry
 from controller.workloads.index import CachedPod
 from drain.disruption.ties import is_tied
@@ -25,7 +25,6 @@ from drain.disruption.volume_ties import (
 )
 from drain.objects.key import Key
 
-_CLAIMS: Final = Resource("", "v1", "persistentvolumeclaims")
 _VOLUMES: Final = Resource("", "v1", "persistentvolumes")
 _MAX_PODS: Final = 20_000
 _NAMES_SECONDS: Final = 5.0
@@ -72,7 +71,7 @@ class TiedPods:
         return _Constraints(node, names_node, volume_affinities(volumes))
 
     async def _read_volume(self, claim: Key) -> dict[str, Any]:
-        name = _spec_of(await get_or_none(self._cluster, _CLAIMS, claim)).get("volumeName")
+        name = _spec_of(await get_or_none(self._cluster, CLAIMS, claim)).get("volumeName")
         return _spec_of(await get_or_none(self._cluster, _VOLUMES, Key("", name))) if name else {}
 
 

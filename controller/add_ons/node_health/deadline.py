@@ -10,6 +10,7 @@ import structlog
 
 from cluster.caches.informer import Informer
 from cluster.client import Cluster
+from cluster.event import object_reference
 from cluster.failures import Conflict, NotFound
 from cluster.recorder import Record
 from cluster.resources import NODES
@@ -18,7 +19,6 @@ from controller.add_ons.node_health.metrics import NodeMetrics
 from controller.add_ons.node_health.planning.events import overdue_deletion_event
 from controller.add_ons.node_health.planning.plan import NodeHealthPlan
 from controller.add_ons.node_health.planning.zones import Node
-from controller.eviction.planning.events import object_reference
 from controller.eviction.routing import NODE_DEADLINE, WorkItem
 from controller.eviction.writer import Writer
 from drain.objects.key import Key

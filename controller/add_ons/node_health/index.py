@@ -10,7 +10,7 @@ from datetime import datetime, timedelta
 from msgspec.structs import replace
 
 from cluster.caches.store import Change, Entry, Store
-from cluster.event import ObjectReference
+from cluster.event import ObjectReference, object_reference
 from cluster.key import PodId
 from controller.add_ons.node_health.planning.outage import Outage
 from controller.add_ons.node_health.planning.plan import NodeHealthSnapshot, request_name
@@ -24,7 +24,6 @@ from controller.add_ons.node_health.planning.timers import PodOnNode, updated_ti
 from controller.add_ons.node_health.planning.token_bucket import ZoneBucket
 from controller.add_ons.node_health.planning.zones import Node, Zone
 from controller.eviction.caches import PodCacheEntry
-from controller.eviction.planning.events import object_reference
 from drain.objects.key import Key
 from drain.objects.node import Node as NodeObject
 from drain.objects.pod import Pod

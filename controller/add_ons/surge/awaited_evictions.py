@@ -6,12 +6,11 @@ from typing import Final
 
 from cachetools import LRUCache
 
-from cluster.event import Event
+from cluster.event import Event, object_reference
 from cluster.recorder import Record
 from controller.add_ons.surge.model import ReplacementPhase, Surge
 from controller.add_ons.surge.pod_states import PodStates
 from controller.add_ons.surge.reader import ObservedDeployment
-from controller.eviction.planning.events import object_reference
 from drain.disruption.pdbs import find_pdb_denial, pdbs_for_pod
 from drain.objects.key import Key
 from rules.text.times import format_duration

@@ -1,34 +1,30 @@
 """The Kubernetes Events of the surge responder. Pure."""
 
 from collections.abc import Iterator
-from typing import NamedTuple
 
 from cluster.event import Event
 from controller.add_ons.surge.model import Replacement, ReplacementPhase, ReplacementProblem, Surge
 from drain.objects.key import Key
 
 
-class ReplacementEvent(NamedTuple):
-    replacement: Replacement
-    event: Event
-
-
-def replacement_events(before: Surge | None, after: Surge | None) -> Iterator[ReplacementEvent]:
+def replacement_events(
+    before: Surge | None, after: Surge | None
+) -> Iterator[tuple[Replacement, Event]]:
     """Yield an Event for each replacement that has newly started, become ready or been kept."""
     phases = {each.pod: each.phase for each in before.replacements} if before else {}
     held = {each.pod for each in before.replacements if each.held_since} if before else set()
     for each in after.replacements if after else ():
         if each.phase is ReplacementPhase.SURPLUS and each.held_since and each.pod not in held:
             message = f"Keeping the extra pod {each.name} while a wait policy or a PDB needs it."
-            yield ReplacementEvent(each, Event("ReplacementKept", message))
+            yield each, Event("ReplacementKept", message)
         if each.phase is phases.get(each.pod):
             continue
         if each.phase is ReplacementPhase.ADDING and each.pod not in phases:
             message = f"Adding a replica to replace pod {each.name}."
-            yield ReplacementEvent(each, Event("ReplacingPod", message))
+            yield each, Event("ReplacingPod", message)
         elif each.phase is ReplacementPhase.LEAVING:
             message = f"A replacement is ready; removing pod {each.name}."
-            yield ReplacementEvent(each, Event("ReplacementReady", message))
+            yield each, Event("ReplacementReady", message)
 
 
 def describe_kept_replicas(deployment: Key, count: int) -> str:

@@ -5,7 +5,7 @@ from dataclasses import dataclass, field
 from typing import TypeAlias
 
 from cluster.client import Cluster
-from cluster.event import ObjectReference
+from cluster.event import ObjectReference, object_reference
 from cluster.failures import ClusterFailure, Forbidden
 from cluster.recorder import Record
 from cluster.responses.verdict import Verdict, is_denial, verdict_of
@@ -29,7 +29,6 @@ from controller.add_ons.surge.rejected_minimum import (
 )
 from controller.add_ons.surge.store import SurgeStore
 from controller.add_ons.surge.writer import SurgeWriter
-from controller.eviction.planning.events import object_reference
 from controller.eviction.routing import WorkItem
 
 WorkloadWrite: TypeAlias = SetReplicas | SetMinReplicas | SetMinReplicaCount | SetDeletionCost

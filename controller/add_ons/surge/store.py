@@ -75,13 +75,8 @@ class SurgeStore:
     def __iter__(self) -> Iterator[tuple[str, StoredSurge]]:
         return iter(tuple(self._entries.items()))
 
-    def get(self, uid: str) -> Surge | None:
-        """Return the stored surge of the Deployment with that UID."""
-        entry = self._entries.get(uid)
-        return entry.surge if entry else None
-
     def get_in(self, namespace: str, uid: str) -> Surge | None:
-        """Like :meth:`get`, for a UID from an owner reference, which may have been copied."""
+        """Return a Deployment's stored surge. A UID in an owner reference may have been copied."""
         entry = self._entries.get(uid)
         return entry.surge if entry and entry.namespace == namespace else None
 

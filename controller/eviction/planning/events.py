@@ -3,9 +3,8 @@
 from collections.abc import Iterator
 from typing import Final
 
-from cluster.event import Event, EventLevel, ObjectReference
+from cluster.event import Event, EventLevel
 from controller.eviction.planning.conditions import CANCELED
-from drain.objects.key import Key
 from rules.model.api import (
     EVICTOR,
     ConditionStatus,
@@ -23,10 +22,6 @@ _QUIET_RESPONDERS: Final = frozenset({EVICTOR, SURGE_RESPONDER})
 """Their turns and their success are not notable. Surge has Events of its own."""
 _MAX_MESSAGE: Final = 600
 """Characters quoted of a responder's message, which may have 4000."""
-
-
-def object_reference(api_version: str, kind: str, key: Key, uid: str) -> ObjectReference:
-    return {"apiVersion": api_version, "kind": kind, **key._asdict(), "uid": uid}
 
 
 def eviction_denied_event(refusal: str) -> Event:

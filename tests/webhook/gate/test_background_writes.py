@@ -22,7 +22,7 @@ def test_cleanup_of_a_failed_background_write_does_not_drop_the_pods_next_write(
     async def scenario():
         writes = BackgroundWrites()
         with pytest.raises(WriteError):
-            await writes.run("uid", fail)
+            await writes.launch("uid", fail)()
         running = writes.start("uid", asyncio.Event().wait)
         await asyncio.sleep(WRITE_RETRY_SECONDS + 1)
         assert writes.start("uid", asyncio.Event().wait) is running

@@ -39,17 +39,13 @@ class BackgroundWrites:
             task.add_done_callback(partial(self._on_done, uid))
         return task
 
-    async def run(self, uid: str, begin: Callable[[], Coroutine[Any, Any, None]]) -> None:
-        """Start a write, and await it briefly unless too many are in flight.
-
-        Raises WriteError if it failed, even if an earlier call started it.
-        """
-        await self.launch(uid, begin)()
-
     def launch(
         self, key: str, begin: Callable[[], Coroutine[Any, Any, None]]
     ) -> Callable[[], Awaitable[None]]:
-        """Start a write now, and return the waiting half of :meth:`run`."""
+        """Start a write, and return a function that awaits it briefly unless too many are running.
+
+        That function raises WriteError if the write failed, even if an earlier call started it.
+        """
         timeout = WRITE_WAIT_SECONDS if len(self._tasks) < MAX_CONCURRENT_WRITES else 0
         return partial(self._await_briefly, key, self.start(key, begin), timeout)
 

@@ -44,10 +44,6 @@ class CompactToleration(NamedTuple):
     grace: timedelta | None
     """None means unlimited."""
 
-    def matches(self, key: str, value: str = "") -> bool:
-        """Whether this toleration matches a taint's key and value (``ToleratesTaint``)."""
-        return tolerates(self, key, value)
-
 
 @dataclass(frozen=True, slots=True)
 class NodePod:
@@ -176,7 +172,7 @@ def tolerated_duration(
     The first toleration that matches decides.
     """
     for toleration in tolerances:
-        if toleration.matches(key, value):
+        if tolerates(toleration, key, value):
             return toleration.grace
     return _NO_DELAY
 

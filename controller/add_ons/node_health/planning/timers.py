@@ -11,6 +11,7 @@ from typing import NamedTuple
 
 from controller.add_ons.node_health.planning.pods import GRACE, NodePod, tolerated_duration
 from controller.add_ons.node_health.planning.zones import Node
+from drain.objects.tolerations import tolerates
 from rules.text.times import add_duration
 
 
@@ -71,4 +72,4 @@ def _limited_periods(pod: NodePod, node: Node | None) -> Iterator[_Period]:
 
 
 def _has_toleration(pod: NodePod, key: str, value: str = "") -> bool:
-    return any(each.matches(key, value) for each in pod.tolerances)
+    return any(tolerates(each, key, value) for each in pod.tolerances)

@@ -15,6 +15,7 @@ from controller.add_ons.node_health.planning.zones import DEFAULTS, CustomTaint,
 from controller.add_ons.node_health.reconciler import NodeHealthSettings
 from drain.objects.key import Key
 from drain.objects.pod import Pod
+from drain.objects.tolerations import tolerates
 from rules.model.decode import decode_model
 from tests.builders.node_health import AT_ONCE, SECOND, START, A, nodes, pod, request, snapshot
 from tests.fakes.node_health_cluster import NODES, PODS_OF_A_NODE, Leader, World, virtual_clocks
@@ -88,7 +89,7 @@ def test_toleration_sets_when_a_pod_on_a_tainted_node_is_due(
 )
 def test_gt_and_lt_tolerations_compare_numbers(operator: str, value: str, *, matches: bool) -> None:
     """The taint has 7."""
-    assert CompactToleration(KEY, operator, value, None).matches(KEY, "7") == matches
+    assert tolerates(CompactToleration(KEY, operator, value, None), KEY, "7") == matches
 
 
 def test_earliest_expiring_of_several_taints_applies() -> None:

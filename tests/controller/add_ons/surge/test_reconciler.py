@@ -129,7 +129,7 @@ async def test_started_surge_may_outgrow_the_share_but_not_fill_the_config_map()
         await store.save("web", key, surge_with_message(length))
     with pytest.raises(Rejected):
         await store.save("web", key, surge_with_message(1_000_000))
-    assert (await loaded(world)).get("web") == surge_with_message(200_000)
+    assert (await loaded(world)).get_in("tenant", "web") == surge_with_message(200_000)
 
 
 async def test_write_keeps_the_owners_of_the_config_map():
@@ -176,7 +176,7 @@ async def test_invalid_failures_do_not_hide_the_replica_counts():
         "metadata": metadata,
         "data": {"web": json.dumps(entry)},
     }
-    assert json.loads(msgspec.json.encode((await loaded(world)).get("web"))) == surge
+    assert json.loads(msgspec.json.encode((await loaded(world)).get_in(NAMESPACE, "web"))) == surge
 
 
 def test_failure_reasons_are_all_known_to_earlier_releases():
