@@ -28,7 +28,7 @@ UNUSED: Final = (
 """What libraries import, but no server uses."""
 _LAZY_BY_COMMAND: Final[frozendict[str, tuple[str, ...]]] = frozendict(
     certs=("difflib", "prometheus_client.context_managers", "usher_responder._runner"),
-    # The webhook reads a certificate before it listens, which imports the parts that it needs.
+    # The webhook only reads certificates, and has read one by the time that it is ready.
     serve=("cryptography", "prometheus_client.context_managers", "usher_responder._runner"),
     # The controller creates the enabled add-ons before it listens.
     controller=(

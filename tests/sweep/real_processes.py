@@ -70,6 +70,9 @@ class Server:
                 return answer.ok
         return False
 
+    async def stop(self):
+        await _kill(self._process)
+
     async def wait_until_ready(self):
         while not await self.answers("/readyz"):  # noqa: ASYNC110 - a readiness probe polls
             await asyncio.sleep(POLL_SECONDS)

@@ -56,11 +56,18 @@ _POLICY = {
 """Its review needs the time zones, and a suggestion for the misspelled responder."""
 
 
+async def _restarted_agent(pod):
+    """Return an agent that has found valid certificates, and so has issued none."""
+    command = ("certs", "agent", f"--name={HOST}", "--dir=certs", f"--secret={'/'.join(_SECRET)}")
+    first = await pod.start(*command)
+    await first.wait_until_ready()
+    await first.stop()
+    return await pod.start(*command)
+
+
 async def _start_servers(pod, trial):
     port = free_port()
-    certs = await pod.start(
-        "certs", "agent", f"--name={HOST}", "--dir=certs", f"--secret={'/'.join(_SECRET)}"
-    )
+    certs = await _restarted_agent(pod)
     controller = await pod.start("controller", "--surge", f"--lease-namespace={LEASE.namespace}")
     webhook = await pod.start(
         "serve",
