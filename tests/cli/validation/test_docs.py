@@ -221,7 +221,7 @@ def test_every_flag_that_the_page_names_exists() -> None:
             for parameter in command.params
             for option in (*parameter.opts, *parameter.secondary_opts)
         }
-    other_program = r"(?:^(?:\$ )?|(?<=\| ))(?:git|helm|kubectl|kustomize) [^|\n]*"
+    other_program = r"(?:^(?:\$ )?|(?<=\| )|(?<=run: ))(?:git|helm|kubectl|kustomize|pipx) [^|\n]*"
     ours = re.sub(other_program, "", PAGE.replace("\\\n", ""), flags=re.MULTILINE)
     assert set(re.findall(r"(?<![\w-])--[a-z][a-z-]+", ours)) <= known
 
