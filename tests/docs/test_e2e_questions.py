@@ -381,6 +381,27 @@ def test_docs_show_how_to_end_holds(cluster, scene, terminal):
 
 
 @pytest.mark.exhaustive
+def test_docs_switch_usher_off_during_an_outage_and_on_again(cluster, scene, terminal):
+    switch_off, switch_on = Answer("incidents.md", "Switch Usher off").blocks("sh")
+    scene.add_policy("jobs", JOB, FOUR_HOURS)
+    scene.add_pod("drained", **JOB)
+    scene.add_pod("kept", **JOB, pdb="closed")
+    scene.add_closed_pdb("closed", {"pdb": "closed"})
+    scene.hold("drained")
+
+    with cluster.paused_kubelet():
+        cluster.kill_containers()
+        scene.wait_for("drained", 403)
+        terminal.run(switch_off)
+        eventually(lambda: scene.evict("drained") == 201, "a retry evicts the held pod")
+        scene.wait_for_denial("kept", "disruption budget")
+
+    terminal.run(switch_on)
+    cluster.await_rollout()
+    scene.wait_for_denial("kept", "holds the pod")
+
+
+@pytest.mark.exhaustive
 def test_docs_set_up_keep_available(cluster, scene, terminal):
     guide = Answer("keep-available.md", "Keep workloads available")
     enable, apply, verify, check, protect_jobs, remove = guide.blocks("sh")

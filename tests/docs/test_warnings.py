@@ -75,6 +75,7 @@ def test_step_that_changes_a_pod_template_says_that_it_restarts_the_pods(page, h
         ("surge.md", "Opt out", "strategy `Recreate`", "usher.dev/surge"),
         ("responders.md", "Try it", "`gate=hold` and `audit=false`", "```python"),
         ("security.md", "Fail closed", "Every eviction", "kubectl label"),
+        ("incidents.md", "Switch Usher off", "without its policies and responders", "helm upgrade"),
     ],
 )
 def test_warning_precedes_its_step(page, heading, warning, step):

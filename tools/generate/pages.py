@@ -65,7 +65,7 @@ def on_files(files: Files, config: MkDocsConfig) -> Files:
     for name, content in pages.items():
         files.append(File.generated(config, name, content=content))
     for path in sorted(_EXAMPLES.rglob("*")):
-        if path.is_file() and path.name != "__init__.py" and path.suffix != ".pyc":
+        if path.is_file() and path.name != "__init__.py" and path.suffix not in {".pyc", ".md"}:
             uri = path.relative_to(_ROOT).as_posix()
             files.append(File.generated(config, uri, abs_src_path=str(path)))
     return files
