@@ -131,6 +131,9 @@ def pytest_configure(config: pytest.Config) -> None:
             config.pluginmanager.register(Reporting(config))
     # A background process ignores SIGINT, and the subprocesses of tests would inherit that.
     signal.signal(signal.SIGINT, signal.default_int_handler)
+    # The same holds for SIGHUP under nohup. Subprocesses do not inherit a handler.
+    if signal.getsignal(signal.SIGHUP) is signal.SIG_IGN:
+        signal.signal(signal.SIGHUP, lambda *_: None)
 
 
 def pytest_report_header() -> str:
