@@ -251,6 +251,7 @@ def test_extra_replica_is_noted_unless_surge_has_its_record(drain):
 @pytest.mark.exhaustive  # waits for the agent's own timers
 def test_running_agent_logs_the_cause_and_exports_the_metric(drain):
     cluster = drain.cluster
+    cluster.await_rollout()  # an earlier test's upgrade may still be replacing the pod
     (pod,) = cluster.pods()
 
     def metric():
