@@ -253,6 +253,7 @@ docs: setup ## Generate the documents that come from code
 	$(BIN)/python -m tools.generate.findings
 	$(BIN)/python -m tools.generate.metrics > docs/metrics.md
 	$(BIN)/python -m tools.generate.platforms
+	$(BIN)/python -m tools.generate.references
 	$(BIN)/python -m tools.generate.schemas
 	$(BIN)/python -m tools.generate.pictures
 

@@ -9,8 +9,8 @@ import click
 from msgspec import to_builtins
 
 from cli.command_line.options import CONTEXT_SETTINGS, common_options, output_option
-from cli.explain.findings import finding_docs
-from cli.explain.reference import HEADINGS, INTRODUCTIONS, TIERS, rule_docs
+from cli.explain.findings import finding_docs, reported_findings
+from cli.explain.reference import HEADINGS, INTRODUCTIONS, TIERS, drain_effect, rule_docs
 from cli.forecast.catalog import FINDINGS
 from cli.terminal.exits import InputError
 from cli.terminal.suggestions import did_you_mean
@@ -44,7 +44,7 @@ def command(rule: str | None, output: str, **_: Any) -> None:
     if output == "json":
         click.echo(json.dumps({"rules": to_builtins(chosen)}, indent=2))
     elif output == "markdown":
-        click.echo("\n".join(_render_markdown(chosen)))
+        click.echo("\n".join(_render_markdown(chosen, is_manual=rule is None)))
     else:
         click.echo("\n".join(_render_list(chosen) if rule is None else _render_details(chosen)))
 
@@ -138,18 +138,16 @@ _USUAL_SCOPE: Final = ("Eviction: UPDATE of status",)
 _MARKDOWN_INTRODUCTIONS: Final = {
     "check": f"{INTRODUCTIONS['check']} For YAML that kubectl reads, `json-values` "
     "[can be a warning](file-formats.md#yaml-and-json).",
-    "reason": "What the [preflight](draining.md#preflight) can find for a pod.",
-}
-_EFFECTS: Final = {
-    "leave": "skips the pod",
-    "block": "fails a dry run",
-    "refuse": "stops the drain",
-    "warn": "warns",
+    "reason": "What [`usher drain`](draining.md#preflight) can find for a pod. The reasons that "
+    "`usher check` reports too are among its [findings](findings.md).",
 }
 _is_own_source = re.compile(r"Usher's own( \w+)?(; .*\.md)?\.|docs/.* \(Usher's own\)\.").fullmatch
 
 
-def _render_markdown(chosen: list[RuleDoc]) -> Iterator[str]:
+def _render_markdown(chosen: list[RuleDoc], *, is_manual: bool) -> Iterator[str]:
+    """Yield the entries. The manual has other pages for findings and for example manifests."""
+    if is_manual:
+        chosen = [entry for entry in chosen if entry.name not in reported_findings()]
     yield _PREFACE
     for tier, heading in HEADINGS.items():
         members = [entry for entry in chosen if entry.tier == tier]
@@ -162,7 +160,7 @@ def _render_markdown(chosen: list[RuleDoc]) -> Iterator[str]:
                 yield f"\n{_escape_markdown(entry.details)}"
             yield ""
             yield from _markdown_sections(entry)
-            if entry.example and len(chosen) < len(rule_docs()):  # the manual has the manifests
+            if entry.example and not is_manual:
                 yield f"\n```yaml\n{entry.example}\n```"
 
 
@@ -178,8 +176,7 @@ def _markdown_sections(entry: RuleDoc) -> Iterator[str]:
         "Applies to": "; ".join(scopes) if is_scoped and entry.applies != _USUAL_SCOPE else "",
     }
     if entry.tier == "reason":  # The preflight admits and refuses nothing.
-        effect = " or ".join(_EFFECTS[each] for each in entry.enforcement.split(" or "))
-        sections = {"Why": entry.why, "Source": sections["Source"], "Effect": effect}
+        sections = {"Why": entry.why, "Source": sections["Source"], "Effect": drain_effect(entry)}
     for label, text in sections.items():
         if label in ("Admitted", "Refused", "Before", "After"):
             yield f"- **{label}:** `{text}`"

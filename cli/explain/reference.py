@@ -27,12 +27,23 @@ INTRODUCTIONS: Final = {
     "(refuse), or causes a warning (warn).",
 }
 TIERS: Final = {tier: f"{HEADINGS[tier]}: {text}" for tier, text in INTRODUCTIONS.items()}
+_EFFECTS: Final = {
+    "leave": "skips the pod",
+    "block": "fails a dry run",
+    "refuse": "stops the drain",
+    "warn": "warns",
+}
 
 
 @cache
 def rule_docs() -> dict[str, RuleDoc]:
     """Return the documentation of every rule, mutation and check by name, in display order."""
     return validation_docs() | {reason.name: _describe(reason) for reason in REASONS}
+
+
+def drain_effect(reason: RuleDoc) -> str:
+    """Say what ``usher drain`` does with a pod that has this reason."""
+    return " or ".join(_EFFECTS[each] for each in reason.enforcement.split(" or "))
 
 
 def _describe(reason: PreflightCheck) -> RuleDoc:

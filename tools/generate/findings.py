@@ -5,7 +5,8 @@ from typing import Final
 
 from markdown.extensions.toc import slugify
 
-from cli.explain.findings import finding_docs
+from cli.explain.findings import reported_findings
+from cli.explain.reference import drain_effect
 from cli.forecast.catalog import FINDINGS
 from cli.forecast.finding import REMEDY_LABEL
 from cli.validation.report.rule_docs import RuleDoc
@@ -30,8 +31,7 @@ _MENTION: Final = re.compile(r"docs/(?P<target>(?P<page>[\w-]+\.md)(?:#(?P<ancho
 
 
 def reference_page() -> str:
-    """Return the page. It omits preflight checks without a remedy, as ``usher check`` does."""
-    docs = [doc for _, doc in sorted(finding_docs().items()) if REMEDY_LABEL in doc.details]
+    docs = [doc for _, doc in sorted(reported_findings().items())]
     problems = (_entry(doc) for doc in docs if not FINDINGS[doc.name].is_note)
     notes = (_entry(doc) for doc in docs if FINDINGS[doc.name].is_note)
     return "\n\n".join([_PREFACE, _PROBLEMS, *problems, _NOTES, *notes]) + "\n"
@@ -39,11 +39,14 @@ def reference_page() -> str:
 
 def _entry(doc: RuleDoc) -> str:
     details = _MENTION.sub(_link, doc.details).replace(REMEDY_LABEL, f"**{REMEDY_LABEL}**")
-    return f"### {doc.name}\n\n{doc.requirement}\n\n{link_restarts(details)}"
+    paragraphs = [f"### {doc.name}", doc.requirement, link_restarts(details)]
+    if doc.tier == "reason":
+        paragraphs.append(f"- **Why:** {doc.why}\n- **In `usher drain`:** {drain_effect(doc)}")
+    return "\n\n".join(paragraphs)
 
 
 def _link(mention: re.Match[str]) -> str:
-    """Turn a mention such as docs/gate.md#slots into a link that shows its heading."""
+    """Turn a mention such as docs/surge.md#opt-out into a link that shows its heading."""
     page = (_DOCS / mention["page"]).read_text(encoding="utf-8")
     for title in re.findall(r"^#+ (.+)", page, re.MULTILINE):
         if mention["anchor"] in (None, slugify(title, "-")):

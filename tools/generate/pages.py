@@ -1,4 +1,4 @@
-"""What the site has beside docs/: pages that are made of code, or live elsewhere.
+"""What the site has beside docs/: the list of decisions, and pages that live elsewhere.
 
 MkDocs calls these functions by their names (``hooks`` in mkdocs.yml).
 """
@@ -11,8 +11,6 @@ from markdown import Extension, Markdown
 from mkdocs.config.defaults import MkDocsConfig
 from mkdocs.structure.files import File, Files
 
-from tools.generate.reference import api, commands
-
 _ROOT: Final = Path(__file__).parents[2]
 _EXAMPLES: Final = _ROOT / "examples"
 _PLACES: Final = {
@@ -20,6 +18,12 @@ _PLACES: Final = {
     "../sdk/README.md": "sdk.md",
     "sdk/README.md": "sdk.md",
     "../CHANGELOG.md": "changelog.md",
+    "CHANGELOG.md": "changelog.md",
+    "../CONTRIBUTING.md": "contributing.md",
+    "CONTRIBUTING.md": "contributing.md",
+    "../RELEASING.md": "releasing.md",
+    "RELEASING.md": "releasing.md",
+    "charts/usher/README.md": "values.md",
     "../../docs/": "",
     "docs/": "",
     "../usher)": "values.md)",
@@ -30,12 +34,19 @@ _PLACES: Final = {
 }
 """How links in docs/ begin → where that is in the site."""
 _ELSEWHERE: Final = {
+    "index.md": "README.md",
     "changelog.md": "CHANGELOG.md",
+    "contributing.md": "CONTRIBUTING.md",
+    "releasing.md": "RELEASING.md",
     "sdk.md": "sdk/README.md",
     "values.md": "charts/usher/README.md",
     "kustomize.md": "charts/kustomize/README.md",
 }
 """Page → the file that it is."""
+_UNPUBLISHED_LINK: Final = re.compile(
+    r"\[([^]]+)\]\((?:rules/|controller/|LICENSE|examples/README)[^)]*\)"
+)
+"""A link of the README to a file that the site lacks, such as source code."""
 _NAME: Final = re.compile(r"(?<=<td><code>)[\w.\[\]]+(?=</code>)")
 """A metric, a field or a value at the beginning of a cell."""
 _TITLE: Final = re.compile(r"^# (.*)", re.MULTILINE)
@@ -61,7 +72,8 @@ def on_config(config: MkDocsConfig) -> MkDocsConfig:
 def on_files(files: Files, config: MkDocsConfig) -> Files:
     """Add pages and files that live elsewhere."""
     pages = {name: (_ROOT / path).read_text(encoding="utf-8") for name, path in _ELSEWHERE.items()}
-    pages |= {"decisions.md": _decisions(files), "commands.md": commands(), "api.md": api()}
+    pages["index.md"] = _UNPUBLISHED_LINK.sub(r"\1", pages["index.md"])
+    pages["decisions.md"] = _decisions(files)
     for name, content in pages.items():
         files.append(File.generated(config, name, content=content))
     for path in sorted(_EXAMPLES.rglob("*")):

@@ -1,7 +1,6 @@
 """The preflight checks, one by one and in combination."""
 
 import pkgutil
-import re
 from dataclasses import replace
 from datetime import timedelta
 from typing import Any, Final
@@ -53,9 +52,9 @@ def test_every_module_is_listed_once_under_its_own_name(module: pkgutil.ModuleIn
     assert [reason.name for reason in REASONS].count(name) == 1
 
 
-def test_rules_page_lists_all_reasons_in_order() -> None:
-    section = page("rules.md").partition("## Reasons of 'usher drain'")[2].partition("\n## ")[0]
-    assert re.findall(r"^### (.+)", section, re.MULTILINE) == [reason.name for reason in REASONS]
+@pytest.mark.parametrize("name", [reason.name for reason in REASONS])
+def test_manual_describes_each_reason_once(name: str) -> None:
+    assert (page("rules.md") + page("findings.md")).count(f"### {name}\n") == 1
 
 
 @pytest.mark.parametrize(

@@ -1,0 +1,1 @@
+"""The reference pages of commands, the API, labels, Events and alerts."""
