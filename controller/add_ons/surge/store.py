@@ -31,6 +31,7 @@ _DESCRIPTION: Final = (
 )
 _FAILURES_ANNOTATION: Final = "usher.dev/surge-failures"
 _FAILURE_LIFETIME: Final = timedelta(hours=1)
+"""How long a timeout or a denial is remembered, so that the Deployment's other pods do not wait."""
 _CHECK_INTERVAL: Final = timedelta(minutes=5)
 """How often to check that the ConfigMap exists while it has entries. Usher may not watch it."""
 _MAX_FAILURES: Final = 200
