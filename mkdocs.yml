@@ -10,62 +10,61 @@ use_directory_urls: false
 nav:
   - Start:
       - Overview: index.md
-      - Run the admission webhook: admission-webhook.md
       - Quick start: quick-start.md
       - Concepts: concepts.md
       - Install: install.md
       - Limits and support: limits-and-support.md
       - Comparison: comparison.md
-  - Guides:
-      - Upgrade a node pool: node-pool-upgrade.md
-      - Check before an upgrade: check.md
-      - Drain nodes: draining.md
-      - Drain tools: drain-tools.md
-      - Policies: policies.md
+  - Drains:
       - Keep workloads available: keep-available.md
       - Surge: surge.md
-      - Write a responder: responders.md
-      - Request evictions: requesters.md
+      - Policies: policies.md
+      - Check before a drain: check.md
+      - Upgrade a node pool: node-pool-upgrade.md
+      - Drain nodes: draining.md
+      - Other drain tools: drain-tools.md
       - Node health: node-health.md
-      - Validate and audit: validate-and-audit.md
-  - Operations:
+  - The API:
+      - Run the webhook: admission-webhook.md
       - Guards: guards.md
-      - Policy engines: policy-engines.md
-      - Other installations: other-installations.md
-      - Upgrade and uninstall: upgrade-and-uninstall.md
-      - Incidents: incidents.md
-      - While Usher is down: outages.md
-      - Troubleshooting: troubleshooting.md
-      - Audit trail: audit-trail.md
-      - Alerts: alerts.md
-      - Certificates: certificates.md
-      - Migration and backup: migration-and-backup.md
-      - Security: security.md
-      - Kubernetes' own controller: upstream-controller.md
-  - Reference:
-      - Webhook: webhook.md
-      - Gate: gate.md
-      - Controller: controller.md
-      - Responder protocol: responder-protocol.md
+      - Validate and audit: validate-and-audit.md
+      - Write a responder: responders.md
       - Python SDK: sdk.md
-      - Rules: rules.md
-      - The rules of keepAvailable: keep-available-reference.md
-      - Findings of usher check: findings.md
-      - API: api.md
+      - Request evictions: requesters.md
+      - Deviations from Kubernetes: deviations.md
+  - Problems:
+      - Troubleshooting: troubleshooting.md
+      - While Usher is down: outages.md
+      - Incidents: incidents.md
+  - Operations:
+      - Upgrade and uninstall: upgrade-and-uninstall.md
+      - Security: security.md
+      - Restricted clusters: restricted-clusters.md
+      - Certificates: certificates.md
+      - Back up and restore: backup.md
+      - The native API: native-api.md
+      - Performance: performance.md
+  - Reference:
       - Commands: commands.md
-      - Configuration and file formats: file-formats.md
+      - API: api.md
       - Chart values: values.md
       - Kustomize: kustomize.md
-      - RBAC permissions: rbac.md
+      - Rules: rules.md
+      - Findings of usher check: findings.md
+      - Labels and annotations: labels.md
+      - Events: events.md
+      - Alerts: alerts.md
       - Metrics: metrics.md
-      - Deviations from Kubernetes: deviations.md
-      - Performance: performance.md
-      - Changelog: changelog.md
+      - RBAC permissions: rbac.md
+      - File formats: file-formats.md
   - Development:
+      - Contributing: contributing.md
+      - Testing: testing.md
       - Architecture: architecture.md
       - Promises: promises.md
-      - Testing: testing.md
       - Design decisions: decisions.md
+      - Releasing: releasing.md
+      - Changelog: changelog.md
 not_in_nav: |
   /adr/0*.md
 

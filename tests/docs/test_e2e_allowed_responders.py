@@ -78,7 +78,6 @@ def test_table_goes_from_an_audit_to_denials_with_an_exempt_namespace(cluster, r
     terminal = Terminal(cluster, tmp_path)
     (table,) = (each for each in blocks(page("guards.md"), "yaml") if "# responders.yaml" in each)
     terminal.files["responders.yaml"] = table
-    assert table.partition("\n")[2] in (ROOT / "README.md").read_text()
     release.install(SMALL | {"registration.pods.policies": True})
     release.await_verdicts()
     for name, own in (("legacy", AHEAD), ("store", FAILOVER)):

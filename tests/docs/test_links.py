@@ -11,7 +11,7 @@ from tests.examples.shell import ROOT
 
 _FOLDERS = (
     "certs charts cli cluster controller docs examples rules sdk tools webhook "
-    "tests/gate/model tests/sweep tests/tenant_sweep"
+    "tests/gate/model tests/recipes tests/sweep tests/tenant_sweep"
 )
 _SUFFIXES = {".md", ".py", ".yaml", ".json", ".tpl", ".txt"}
 _MARKDOWN_LINK = re.compile(r"\]\(([\w./-]*)(?:#([^)\s]+))?\)")
@@ -34,7 +34,7 @@ def _anchors(page: Path) -> set[str]:
 
 
 def _links(path: Path) -> Iterator[tuple[Path, str]]:
-    """Yield the target and the anchor of each link, and of each mention such as docs/gate.md."""
+    """Yield the target and the anchor of each link, and of each mention such as docs/surge.md."""
     text = path.read_text(encoding="utf-8")
     for name, anchor in _MENTION.findall(text):
         yield ROOT / name, anchor

@@ -1,4 +1,4 @@
-"""The tests that the manual names for Usher's promises and features exist."""
+"""The tests that the manual names for Usher's promises exist."""
 
 import ast
 import re
@@ -6,10 +6,6 @@ import re
 from tests.examples.shell import ROOT, page
 
 _NAMED_TEST = re.compile(r"`((?:sdk/)?tests/[\w/]+\.py)::(\w+)`")
-
-
-def section(name, heading):
-    return page(name).partition(f"\n## {heading}\n")[2].partition("\n#")[0]
 
 
 def is_defined(path, name):
@@ -28,12 +24,6 @@ def test_every_promise_names_a_test():
 
 def test_named_tests_exist():
     """test_pages.py checks the files and folders that are named without a test."""
-    named = _NAMED_TEST.findall(page("promises.md") + page("testing.md"))
+    named = _NAMED_TEST.findall(page("promises.md"))
     assert named
     assert [each for each in named if not is_defined(*each)] == []
-
-
-def test_table_of_features_has_every_folder_with_tests():
-    listed = re.findall(r"`tests/(\w+)", section("testing.md", "Where each feature is tested"))
-    folders = {each.name for each in (ROOT / "tests").iterdir() if any(each.rglob("test_*.py"))}
-    assert folders - set(listed) == set()

@@ -13,6 +13,7 @@ from cli.command_line.group import usher
 from rules import FAMILIES
 from rules.model.lifecycle.reports import pair_responder_reports, responder_lists_match
 from rules.model.lifecycle.states import allowed_responder_states
+from tests.docs import quick_start
 from tests.examples.shell import ROOT, blocks, page
 
 README = (ROOT / "README.md").read_text(encoding="utf-8")
@@ -40,27 +41,20 @@ def test_denial_shown_in_the_readme_matches_the_commands_output(monkeypatch):
     assert (result.exit_code, result.output.splitlines()) == (1, shown)
 
 
-def test_readme_policy_matches_the_keep_available_example():
-    (policy,) = (each for each in map(yaml.safe_load, blocks(README, "yaml")) if "kind" in each)
+def test_readme_policy_waits_as_the_example_does_and_passes_with_surge(tmp_path):
+    (policy,) = blocks(README, "yaml")
     example = yaml.safe_load((ROOT / "examples/policies/keep-available.yaml").read_text())
-    del example["spec"]["namespaceSelector"]
-    assert policy == example
+    assert yaml.safe_load(policy)["spec"]["wait"] == example["spec"]["wait"]
+    (tmp_path / "policy.yaml").write_text(policy)
+    arguments = ["validate", "--surge", "--fail-on-warnings", str(tmp_path / "policy.yaml")]
+    result = CliRunner().invoke(usher, arguments)
+    assert result.exit_code == 0, result.output
 
 
-def test_readmes_first_paragraph_names_the_webhook_and_todays_drains():
-    _title, first, *_ = README.split("\n\n")
-    assert "admission webhook" in first
-    assert "`kubectl drain`" in first
-
-
-def test_readme_shows_how_to_run_and_test_usher_before_its_first_section():
-    opening = README.partition("\n## ")[0]
-    assert {"make run", "make test"} <= {line.partition("  ")[0] for line in opening.splitlines()}
-
-
-def test_readme_has_the_rules_and_the_three_uses_before_drains():
-    titles = re.findall(r"^## (.+)", README, re.MULTILINE)
-    assert titles[:3] == ["Rules", "Three uses", "Drain without an outage"]
+def test_readme_enables_surge_and_warns_of_it_before_its_policy():
+    before_policy = README.partition("## Drain without an outage")[2].partition("```yaml")[0]
+    assert "--set surge.enabled=true" in before_policy
+    assert "surge.md#opt-out" in before_policy
 
 
 def test_readme_installs_and_enforces_with_the_commands_that_the_guides_test():
@@ -68,9 +62,9 @@ def test_readme_installs_and_enforces_with_the_commands_that_the_guides_test():
         lines = text.replace("\\\n", "").splitlines()
         return [shlex.split(line.removeprefix("$ "), comments=True) for line in lines]
 
-    guides = blocks(page("admission-webhook.md"), "console") + blocks(page("install.md"), "sh")
-    typed = "\n".join(re.findall(r"^(?:\$ |make |docker |    --).*", "".join(guides), re.MULTILINE))
-    install, enforce = blocks(README.partition("## Three uses")[2], "sh")[:2]
-    *steps, clean_up = commands(install + enforce)
-    assert clean_up == ["kubectl", "delete", "pod/db-0", "role/requests", "rolebinding/jane"]
-    assert [each for each in steps if each not in commands(typed)] == []
+    guides = blocks(page("admission-webhook.md"), "console")
+    typed = "\n".join(re.findall(r"^(?:\$ |    --).*", "".join(guides), re.MULTILINE))
+    tested = commands(typed) + commands(quick_start.INSTALL)
+    steps = commands("".join(blocks(README.partition("## Three uses")[2], "sh")))
+    assert len(steps) == 3
+    assert [each for each in steps if each not in tested] == []

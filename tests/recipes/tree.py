@@ -34,11 +34,11 @@ _OUTPUT_DIRECTORIES = ("build", "dist", "site")
 
 
 def recipe_blocks(title):
-    """Return the language and text of each code block in a section of CONTRIBUTING.md."""
-    text = (ROOT / "CONTRIBUTING.md").read_text(encoding="utf-8")
+    """Return the language and text of each code block in a section of README.md."""
+    text = Path(__file__).with_name("README.md").read_text(encoding="utf-8")
     section = text.partition(f"\n## {title}\n")[2].partition("\n## ")[0]
     found = re.findall(r"^( *)```(\w+)\n(.*?)^\1```$", section, re.MULTILINE | re.DOTALL)
-    assert found, f"CONTRIBUTING.md has no code under '## {title}'"
+    assert found, f"README.md has no code under '## {title}'"
     return [
         (language, re.sub(f"^{indent}", "", code, flags=re.MULTILINE))
         for indent, language, code in found

@@ -13,7 +13,7 @@ from cluster.release import VERSION
 ROOT: Final = Path(__file__).parents[2]
 _VERSION: Final = re.compile(r"\d+\.\d+\.\d+(-(alpha|beta|rc)\.\d+)?")
 """Semantic versions of which Python has an equal: 1.2.0-rc.1 is 1.2.0rc1 there."""
-_PAGES: Final = ("README.md", "docs/*.md")
+_PAGES: Final = ("README.md", "RELEASING.md", "docs/*.md")
 _IN_PAGES: Final = re.compile(r"\busher(?::|-|-image-|@v)(\d+\.\d+\.\d+(?:-[a-z]+\.\d+)?)")
 """Images, files and tags that people are told to use."""
 _UNRELEASED: Final = "Unreleased"

@@ -22,7 +22,9 @@
       A responder has ended its turn. The Event quotes its last message, which says whether it gave up.
     ResponderInterrupted: A responder sent no heartbeat in time, or the eviction ended before its turn did.
     ResponderNotRunning: A responder has written no report in the first 90 seconds of its turn.
-    ResponderReportDenied: Usher has [denied a responder's report](webhook.md#denied-reports).
+    ResponderReportDenied: >-
+      Usher has [denied a responder's report](webhook.md#denied-reports). Dry runs, repeats and denials by
+      a CRD get no Event, and each replica records at most 30 a minute in a namespace.
     RespondersUnreadable: The pod's list of responders is invalid, so the gate skips them.
     RespondersNotChanged: >-
       An update would have changed a running pod's responders, so Usher
@@ -38,7 +40,7 @@
     EvictionStuck: The pod outlives its grace period, because of a finalizer or an unresponsive node.
     EvictionSucceeded: The pod has been deleted, or has finished.
     EvictionCanceled: Every requester has withdrawn its request.
-    EvictionFailed: The eviction has failed. The message starts with [the reason](requesters.md#outcomes).
+    EvictionFailed: The Eviction has ended while the pod still runs. The message starts with [the reason](requesters.md#outcomes).
 - title: Surge
   text: These Events are on the pod that [surge](surge.md) replaces, on its Deployment, or on both.
   events:

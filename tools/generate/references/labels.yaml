@@ -27,11 +27,12 @@
         `"true"` [releases the pod](incidents.md#release-held-pods) from its policies and responders.
     usher.dev/deadline:
       - Annotation of an EvictionRequest
-      - The RFC 3339 time at which [the request fails](requesters.md#create-a-request).
+      - The RFC 3339 time at which [the request fails](requesters.md#deadlines).
     usher.dev/skip-replacement-check:
       - Annotation of an EvictionRequest or of an eviction
       - >-
         `"true"` evicts the pod even if Usher would deny its replacement, so the workload can stay down.
+        `--evict-without-replacement` sets it. Kubernetes' own evictor ignores it.
     usher.dev/retry:
       - Annotation of a pod or of its workload
       - >-
