@@ -8,7 +8,11 @@ length of the simulated work.
 
 A responder writes nothing but its own status entry. So this one uses only an event handler and an
 index: kopf adds a finalizer for timers, daemons and delete handlers, and annotations for all change
-handlers.
+handlers. Usher denies the finalizer, and kopf then runs none of that Eviction's change handlers.
+The Role does not allow the annotations, and kopf also writes what an event handler returns.
+
+This example gives up after 30 minutes. It does not undo its work after a missed deadline, or if an
+Eviction is deleted while kopf is not watching. So requesters should withdraw a request first.
 """
 
 import asyncio

@@ -2,7 +2,28 @@
 
 It reads roles from Patroni's REST API, and completes a turn only when another member is the running
 leader. An error is never taken for an answer: it propagates, and the SDK calls the handler again.
-patroni-responder.yaml deploys it, and docs/responders.md lists its environment variables.
+
+To use it, apply patroni-responder.yaml, and keep a PDB with ``maxUnavailable: 1``. Then declare the
+responder in the pod template. That restarts the pods, including the primary, without a switchover
+by this responder. Members must be named after their pods and serve plain HTTP on their pod IPs.
+
+The new leader must be ready, streaming, at most 1 MiB behind and eligible for failover, and have no
+open Eviction. If there is a synchronous standby, only such a standby qualifies. A member on a
+cordoned node is the last resort.
+
+The primary is evicted anyway after MAX_WAIT_SECONDS, or when errors make the turn time out, unless
+the PDB blocks it. Patroni's own failover may still choose a pod that is being evicted.
+
+    Environment variable                                 Default
+    RESPONDER                                            postgres.acme.io/switchover
+    NAMESPACE, LEASE, HEALTH_PORT (for the SDK's run)    unset
+    PATRONI_PORT                                         8008
+    PATRONI_KUBERNETES_SCOPE_LABEL                       cluster-name
+    PATRONI_RESTAPI_USERNAME, PATRONI_RESTAPI_PASSWORD   unset
+    MAX_WAIT_SECONDS                                     3600
+
+It is tested only with asynchronous replication, on PostgreSQL 17 and Patroni 4.1. Synchronous mode
+and standby clusters are not tested with a database.
 """
 
 import asyncio

@@ -1,4 +1,9 @@
-# The permissions of `usher controller` with its default flags.
+# The permissions of `usher controller` with its default flags. To install it without the chart:
+#
+# 1. Apply this file. For each optional feature, copy the additional rules from `helm template`.
+# 2. Pass the user name of the controller's service account to `usher serve --controllers`.
+# 3. Exempt that user from Usher's validating webhooks, as the chart does. If you do not, grant the
+#    user the verb `respond` on the names of the built-in responders, such as wait.usher.dev/policy.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata: {name: usher-controller}

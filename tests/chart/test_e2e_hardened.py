@@ -97,7 +97,7 @@ def test_admin_can_run_the_conformance_test_as_documented(cluster, tmp_path):
     Scene(cluster, "db")
     Pods(cluster, "db").create("db-0", app="db")
     terminal = Terminal(cluster, tmp_path)
-    (steps,) = Answer("responder-protocol.md", "Conformance test").blocks("sh")
+    (steps,) = Answer("responders.md", "Conformance test").blocks("sh")
     pause, conformance, resume = steps.replace("\\\n", "").splitlines()
     as_admin, flag, user = conformance.partition("--as ")
     terminal.run(pause)

@@ -1,8 +1,8 @@
-"""The manifests that docs/responder-protocol.md prints."""
+"""The manifests that docs/responders.md prints."""
 
 from pathlib import Path
 
-PAGE = (Path(__file__).parents[2] / "docs" / "responder-protocol.md").read_text(encoding="utf-8")
+PAGE = (Path(__file__).parents[2] / "docs" / "responders.md").read_text(encoding="utf-8")
 
 
 def _printed(mark: str) -> str:

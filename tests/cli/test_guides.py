@@ -72,7 +72,7 @@ AUDIT: Final = [
 def folder(tmp_path: Path) -> Path:
     """A folder with the files that the pages show, and those that they take for granted."""
     (tmp_path / "examples").symlink_to(ROOT / "examples")
-    for block in blocks(page("responder-protocol.md"), "yaml"):
+    for block in blocks(page("responders.md"), "yaml"):
         if named := re.match(r"# (\S+\.yaml)\n", block):
             (tmp_path / named[1]).write_text(block)
     stored = (tmp_path / "stored.yaml").read_text()

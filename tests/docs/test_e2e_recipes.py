@@ -32,7 +32,7 @@ pytestmark = pytest.mark.e2e
 
 FAILOVER = "db.acme.io/failover"
 REQUEST, FIND, WITHDRAW = blocks(page("requesters.md"), "sh")
-LIST_TURNS, REPORT = Answer("responder-protocol.md", "With kubectl").blocks("sh")
+LIST_TURNS, REPORT = Answer("responders.md", "With kubectl").blocks("sh")
 CREATE = REQUEST.partition("kubectl wait")[0]
 """The request, as if its wait had been interrupted."""
 COMPLETE = f"{ROOT}/examples/webhook/complete.sh {FAILOVER}"
@@ -197,7 +197,7 @@ def test_page_gives_the_remedy_for_each_mistake_in_a_report(users, requester, re
     wait_for_turn(users, "pod-1-db-0")
     responder.run(REPORT, **active_turn(responder))
     turn = active_turn(responder)
-    table = Answer("responder-protocol.md", "When a report is denied").text.splitlines()
+    table = Answer("responders.md", "When a report is denied").text.splitlines()
     for right, wrong, error, remedy in [
         ('heartbeatTime: "$now", ', "", "may not be decreased or removed", "if you omitted it"),
         (f"name: {FAILOVER}", "name: db.acme.io/failure", "must have exactly", "the spelling"),

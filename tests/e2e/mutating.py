@@ -23,7 +23,7 @@ ASK: Final[list[Object]] = [
         "verbs": ["get"],
     },
 ]
-"""All that mutations need, as docs/webhook.md has it."""
+"""All that mutations need."""
 RULES: Final[list[Object]] = [
     {
         "apiGroups": ["lifecycle.k8s.io"],

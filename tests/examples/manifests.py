@@ -9,5 +9,5 @@ EXAMPLES = sorted((ROOT / "examples/policies").glob("*.yaml"))
 
 
 def rights() -> list[Object]:
-    """The manifest that docs/controller.md links to."""
+    """The controller's permissions, for an installation without the chart."""
     return list(yaml.safe_load_all(role_example("controller")))

@@ -16,7 +16,7 @@ from tests.examples.shell import blocks, page, run_shell
 
 pytestmark = pytest.mark.slow
 
-PAGE: Final = page("responders.md") + page("responder-protocol.md")
+PAGE: Final = page("responders.md")
 NOW: Final = "2026-07-01T12:02:00Z"
 
 Document = dict[str, Any]

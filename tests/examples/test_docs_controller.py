@@ -1,17 +1,14 @@
-"""The manifest and the command in docs/controller.md work."""
+"""The examples of the controller's permissions and of ``usher plan`` work."""
 
 import json
 from collections.abc import Iterable
 from pathlib import Path
-from typing import Final
 
 from tests.controller.rights import PERMISSIONS, UPSTREAM_PROBE
 from tests.e2e.api import Object
 from tests.examples.manifests import rights
-from tests.examples.shell import ROOT, blocks, page, run_shell
+from tests.examples.shell import ROOT, run_shell
 from tests.needs import needs_program
-
-PAGE: Final = page("controller.md")
 
 
 def test_documented_rbac_rules_match_the_controllers_permissions() -> None:
@@ -25,7 +22,7 @@ def _rules(documents: Iterable[Object]) -> list[Object]:
 
 @needs_program("bash")
 def test_documented_plan_command_creates_an_eviction(tmp_path: Path) -> None:
-    (script,) = blocks(PAGE, "sh")
+    script = "usher plan examples/plan.jsonl"
     (tmp_path / "examples").symlink_to(ROOT / "examples")
     run = run_shell(script, tmp_path)
     assert run.returncode == 0, run.stderr

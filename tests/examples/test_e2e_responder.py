@@ -200,4 +200,4 @@ def test_report_without_the_respond_permission_is_denied(database: Database) -> 
         refusal = f"may not respond as '{NAME}' in namespace '{database.namespace}'"
         eventually(lambda: responder.says(refusal), "the report is refused")
         assert set(database.entry(EVICTION)) == {"name", "startTime"}
-    assert refusal.replace(database.namespace, "db") in page("responder-protocol.md")
+    assert refusal.replace(database.namespace, "db") in page("responders.md")

@@ -35,7 +35,7 @@ pytestmark = pytest.mark.e2e
 _FAULTY_RESPONDERS: Final = Path(__file__).with_name("faulty_responders.py")
 _ROOT: Final = Path(__file__).parents[3]
 _SELECTOR: Final = "app=db"
-_PAGE: Final = page("responder-protocol.md")
+_PAGE: Final = page("responders.md")
 _timeless: Final = partial(re.compile(r"\d+ s\)").sub, "")
 
 
@@ -146,7 +146,7 @@ def test_responder_that_writes_another_responders_entry_fails(database: Database
     assert run.exit_code == 1
     assert "failed   turn: Waits for its turn" in run.stdout
     assert "a write changed the entry of conformance.usher.dev/first" in run.stdout
-    assert f'docs/responder-protocol.md: "{ProtocolRequirement.OWN_ENTRY}"' in run.stdout
+    assert f'docs/responders.md: "{ProtocolRequirement.OWN_ENTRY}"' in run.stdout
 
 
 def test_responder_that_ignores_cancellation_fails(database: Database) -> None:
