@@ -86,26 +86,34 @@ class Case(FileModel):
     operation: Operation | None = None
     """Defaults to UPDATE for objects in old, and to CREATE for the rest."""
     subresource: str = ""
+    """With status, validate a write to the status of old."""
     stored: bool = False
-    """Validate object as stored, so that a violation in its status is an error."""
+    """Validate object as stored, so that a violation in its status is an error.
+
+    Otherwise, a new EvictionRequest needs no pod UID, whatever mutations are configured.
+    """
     patch: PatchType | None = None
     """Treat object as a patch of this type to old."""
     field_manager: str = "kubectl"
+    """The field manager of a patch of the type apply."""
     user: str = ""
+    """The user who writes. Without it, identity guards are skipped."""
     groups: tuple[str, ...] = ()
+    """The groups of that user."""
     now: Timestamp | None = None
+    """Replaces the file's now."""
     denied: tuple[_RuleId, ...] = ()
     """All rules that must deny the write. If empty, it must be allowed."""
     warned: tuple[_RuleId, ...] | None = None
     """All rules that must warn. If absent, warnings are ignored."""
     policies: tuple[_PathOrObject, ...] | None = None
-    """Replaces the file's policies."""
+    """Replaces the file's policies. Policies apply only in a case that creates an object."""
     namespace_labels: _Labels | None = None
     """Replaces the file's namespaceLabels."""
     selected_by: tuple[str, ...] | None = None
-    """All policies that must select each pod or workload, as NAME or KIND/NAME."""
+    """All policies that must select each pod or workload, as NAME or KIND/NAME; [] for none."""
     responders: tuple[NameOrResponder, ...] | None = None
-    """All responders that each new pod must have, including its own, in any order."""
+    """All responders that each new pod must have, including its own, in any order; [] for none."""
 
     @property
     def is_creation(self) -> bool:
@@ -130,15 +138,20 @@ class Case(FileModel):
 
 
 class CaseTable(FileModel):
-    """Test cases and the settings that they share."""
+    """Test cases and the settings that they share. Paths are relative to the file."""
 
     now: Timestamp | None = None
+    """The time at which the cases are judged. Defaults to the current time."""
     namespace: str = "default"
+    """The namespace of the objects that do not specify one."""
     rbac: tuple[str, ...] = ()
     """Files and directories with all roles and bindings."""
     cases: list[Case] = Field(min_length=1)
     policies: tuple[_PathOrObject, ...] | None = None
-    """The cluster's responder policies and Namespaces: files, directories or inline objects."""
+    """The cluster's responder policies and Namespaces: files, directories or inline objects.
+
+    Other kinds are ignored. An invalid policy gives exit code 2.
+    """
     namespace_labels: _Labels | None = None
     """All labels of the pods' namespace. If absent, they come from its manifest, if any."""
     mode: Literal["crd", "native", "auto"] = "auto"

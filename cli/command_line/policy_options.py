@@ -166,7 +166,7 @@ class GuardOptions(PolicyOptions):
 Mutations: TypeAlias = Annotated[
     tuple[str, ...],
     Option(
-        "Mutation that /mutate may apply. May be repeated.",
+        "Mutation that /mutate may apply, even with --audit-only. May be repeated.",
         type=click.Choice(list(MUTATIONS)),
         metavar="MUTATION",
     ),

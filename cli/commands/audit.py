@@ -16,6 +16,12 @@ Examples:
   usher audit --report
   kubectl get evictions,evictionrequests,pods -A -o json | usher audit -
 
+A flag, a variable or --config replaces the cluster's whole value of a setting, except that
+--enforce changes only the guards that it names.
+
+In a cluster, the command also finds running pods that are reported as evicted (target-truth). A
+stored object that cannot be decoded is a violation.
+
 Exit codes: 0 clean, 1 violations (0 with --report), 2 bad usage or input, 3 internal or cluster
 failure.
 """

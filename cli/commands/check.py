@@ -31,10 +31,15 @@ Examples:
   usher check node-1 node-2 -o json
 
 UP TO counts each policy's wait.atMost, and 20 minutes for each responder. A responder that keeps
-sending heartbeats can take longer.
+sending heartbeats can take longer. The hold of a pod that its platform does not evict
+(never-evicted) is left out, although kubectl drain would wait for it. With -n, the report cannot
+foresee that a pod waits for a hold in another namespace.
+
+The last line names the namespace and nodes to which the check was limited, also by USHER_NAMESPACE
+or a configuration file.
 
 Exit codes: 0 nothing to fix (notes and ignored problems do not count), 1 problems, missing
-permissions or no Usher, 2 usage error, 3 the API server is unavailable.
+permissions or no Usher, 2 usage error or no such namespace, 3 the API server is unavailable.
 """
 
 
@@ -60,7 +65,7 @@ class _CheckOptions(LeaseOptions, ClusterOptions):
     ] = ()
     output: Annotated[
         Literal["text", "wide", "json"],
-        Option("Output format. wide lists every workload and node.", "-o"),
+        Option("Output format. wide lists every workload, node and note.", "-o"),
     ] = "text"
 
     def flag_conflicts(self) -> Iterator[str]:

@@ -13,9 +13,8 @@ Examples:
   source <(usher completion zsh)                                    # in ~/.zshrc, after compinit
   usher completion fish > ~/.config/fish/completions/usher.fish
 
-\b
-kubectl completes 'kubectl usher' by itself (1.26 and newer), as long as kubectl_complete-usher is
-in PATH: it is installed beside usher.
+The commands also run as a kubectl plugin, as in 'kubectl usher status'. kubectl completes them by
+itself (1.26 and newer), as long as kubectl_complete-usher is in PATH: it is installed beside usher.
 """
 
 

@@ -31,6 +31,13 @@ Examples:
     'kubectl rollout restart deployment/responder -n db &&
      kubectl rollout status deployment/responder -n db'
 
+The responder's work must last a few seconds, so that the command can cancel it. The command sees
+only stored status updates, not the responder's work or its rejected writes. It deletes its
+Evictions, also after Ctrl-C.
+
+To run it without --as, you need an entry in the chart value webhook.controllers, and the
+permissions of examples/rbac/conformance.yaml.
+
 Exit codes: 0 passed, 1 a scenario failed, 2 usage error, no matching pod or an active controller,
 3 the API server is unavailable or denies a request, 130 interrupted.
 """

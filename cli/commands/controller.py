@@ -15,6 +15,9 @@ _EPILOG: Final = """\b
 Examples:
   usher controller --context kind-dev
   usher controller --log-format json
+
+/readyz succeeds while all watches work, also on a replica that is not the leader. Otherwise, it
+names the watches that fail.
 """
 
 

@@ -17,7 +17,8 @@ Examples:
 Each line is one object, EvictionRequests first: {"apiVersion", "kind", "metadata", "spec",
 "status"}. 'usher restore' reads them.
 
-Exit codes: 0 exported, 2 bad usage, 3 the cluster is unavailable or does not serve the API.
+Exit codes: 0 exported, 2 bad usage, 3 the cluster is unavailable or does not serve the API, or a
+permission is missing.
 """
 
 

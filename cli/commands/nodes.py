@@ -25,6 +25,13 @@ A timeline:
 
 States are ready, not-ready and unreachable; an event may also name its nodes: [node-1, node-2].
 
+A simulated eviction never finishes, so a real outage may have fewer withdrawals. The simulation
+taints a failed node as soon as its zone is not partly disrupted, while Kubernetes' own rate can
+delay that.
+
+BUDGET shows how much of the wait for a zone's next node has passed. Without the Lease, the command
+assumes that all of it has, and cannot tell whether Usher is paused.
+
 Exit codes: 0 shown, 2 bad usage or input, 3 internal or cluster failure.
 """
 

@@ -26,8 +26,14 @@ Examples:
   usher pause --reason "storage incident 4711"
   usher resume
 
-Active responders finish their work. Tools such as kubectl drain wait for pods with responders, but
-can still evict other pods. 'usher status' shows the pause.
+Tools such as kubectl drain wait for protected pods, but can still evict other pods. 'usher status'
+shows the pause. The chart's ClusterRole usher-pauser allows this command and 'usher resume'.
+
+An eviction that was already sent completes. Surge stops, but other active responders keep working.
+None times out, and each gets its full heartbeat timeout again when you resume.
+
+Deadlines keep running, and an eviction that misses one fails when you resume. The atMost timeouts
+keep running too, but those of until.httpGet and keepAvailable can restart.
 
 Exit codes: 0 the pause is stored, 1 a controller is still not paused, 2 usage error or wrong Lease,
 3 the API server is unavailable.

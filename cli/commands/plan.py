@@ -13,6 +13,7 @@ from cluster import clock
 
 _EPILOG: Final = """\b
 Examples:
+  usher plan examples/plan.jsonl
   usher plan snapshots.jsonl > plans.jsonl
   kubectl get pods,evictions,evictionrequests -n db -o yaml | usher plan -
 
@@ -54,6 +55,7 @@ def command(options: PlanOptions) -> int:
 
     Each line of FILE is a snapshot: a time, the object to plan, and the cluster state. Prints one
     line for each: {"writes": [{"resource", "subresource", "name", "apply"}],
-    "requeueAfterSeconds"}. Each write is a server-side apply document.
+    "requeueAfterSeconds"}. Each write is a server-side apply document. The command needs no
+    cluster, and ignores policies.
     """
     return print_plans(Source(options.file), options.now or clock.now())

@@ -31,5 +31,6 @@ def command(options: ReplayOptions) -> int:
     Each line of FILE is an AdmissionReview, or {"now": TIME, "review": AdmissionReview}; --now
     applies to lines without a time. Prints one AdmissionReview per line. Guards that need cluster
     state use what 'usher serve --record' saved, or --rbac. Otherwise they are skipped and listed.
+    A recording has those lookups under the key "facts".
     """
     return replay(options)

@@ -23,7 +23,7 @@ JSON has one line per object: {"line", "kind", "namespace", "name", "outcome", "
   refused   denied by the cluster
 
 Exit codes: 0 restored, 1 a request differs or was refused, 2 bad usage or an invalid line (nothing
-is created), 3 the cluster is unavailable: run it again.
+is created), 3 a permission is missing, or the cluster is unavailable: run it again.
 """
 
 

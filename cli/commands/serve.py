@@ -14,6 +14,16 @@ _EPILOG: Final = """\b
 Examples:
   usher serve --self-signed --offline
   usher serve --tls-cert /certs/tls.crt --tls-key /certs/tls.key --log-format json
+
+It takes AdmissionReviews (v1 or v1beta1) in JSON, optionally with gzip, and allows kinds that it
+does not know. Every admission decision has HTTP status 200. For any other status, the webhook's
+failurePolicy decides: 400 a malformed review, 404 or 405 a wrong path or method, 408 the body is
+late, 413 it exceeds --max-body, 415 an unsupported content type or encoding, 500 overload, a failed
+API server lookup or an internal error.
+
+/readyz succeeds once the server presents a valid certificate, has read the API server's time and
+has synced the gate's cache. Its test handshake may take 3 seconds, so set the probe's
+timeoutSeconds to 5.
 """
 
 

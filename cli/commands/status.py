@@ -36,6 +36,10 @@ Examples:
 AGE is the time since the current step began. A responder that sends no heartbeat for 20 minutes
 loses its turn. A policy holds a pod until its limit at most.
 
+A line that starts with 'Unknown:' means that held pods may be missing from the output, and gives
+the cause. The command sees that another admission rule rejects EvictionHolds only in the Events
+that exist when it starts, and only if you may list Events.
+
 Exit codes: 0 shown, 2 usage error, 3 the API server is unavailable or Evictions cannot be listed.
 """
 

@@ -30,6 +30,12 @@ Examples:
     selectedBy: [databases]
     responders: [db.acme.io/failover]
 
+In a directory, the command skips manifests, kustomizations and the patches of its cases. Every
+other YAML or JSON file must be a valid case file, so name the cases' own directory.
+
+A case skips the guards that need a cluster, or a user or rbac that it lacks. It fails if denied
+lists such a guard.
+
 Exit codes: 0 all passed, 1 a case failed, 2 bad usage or input, 3 internal failure.
 """
 
@@ -46,7 +52,7 @@ def command(options: TestOptions) -> int:
 
     A case gives an object, optionally the stored object and the user, and the rules that must deny
     the write. It can also give policies, and say which of them must select a pod or workload and
-    which responders it gets. Paths are relative to the case file. A directory may have sample
-    manifests beside its case files. See docs/file-formats.md for all fields.
+    which responders it gets. Paths are relative to the case file. docs/schemas/cases.json describes
+    all fields.
     """
     return run_suite(options.files, options.policy(), options.output)

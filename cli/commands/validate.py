@@ -18,7 +18,17 @@ Examples:
       --old stored.yaml --subresource status changed.yaml
   usher validate -o text -o sarif=usher.sarif --exclude 'legacy/*' manifests/
 
-Exit codes: 0 clean, 1 violations or unchecked mentions, 2 bad usage or input, 3 internal failure.
+In a directory, it leaves out hidden directories, links to directories, node_modules and charts'
+templates, unless you name them. A file that does not mention Usher cannot fail the run by being too
+large, a template or invalid YAML, unless you name it. The search for mentions ignores Markdown and
+YAML comments. If the repository has a virtual environment with Usher, pass --exclude .venv.
+
+With -o github, a finding in Helm's output is shown on its template only if the chart is at the top
+level or in charts/.
+
+Exit codes: 0 clean, 1 violations, unchecked mentions, or warnings with --fail-on-warnings, 2 bad
+usage or input (such as an empty directory or pipe, invalid YAML, a wrong type or a misspelled
+kind), 3 internal failure.
 """
 
 

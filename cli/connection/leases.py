@@ -33,7 +33,9 @@ class LeaseOptions(Options):
     lease: Annotated[
         Key | None,
         Option(
-            "The controller's Lease.  [default: that of the controller that runs]",
+            "The controller's Lease. If you may not list Leases in all namespaces, the command "
+            "tries usher-controller in its pod's namespace, usher-system and kube-system.  "
+            "[default: that of the controller that runs]",
             type=KEY,
         ),
     ] = None

@@ -88,12 +88,16 @@ class SharedDrainOptions(LeaseOptions):
     ] = timedelta()
     keep_requests: Annotated[
         bool,
-        Option("Let the requested evictions go on after the command stops, or after an uncordon."),
+        Option(
+            "Let the requested evictions go on after the command stops, or after an uncordon. "
+            "Only pods that still queue for their PDB stay."
+        ),
     ] = False
     deadline: Annotated[
         timedelta | None,
         Option(
-            "Fail the evictions that still wait for a policy, responder or PDB after this long.",
+            "Fail the evictions that still wait for a policy, responder or PDB after this long. A "
+            "request that is still active keeps its deadline in a later run without this flag.",
             type=Duration("1s"),
         ),
     ] = None
@@ -145,7 +149,10 @@ class DrainOptions(SharedDrainOptions, ClusterOptions):
     ] = 1
     withdraw: Annotated[
         bool,
-        Option("Withdraw the drain's and the gate's EvictionRequests, clear clocks, and uncordon."),
+        Option(
+            "Withdraw the drain's and the gate's EvictionRequests, restart the atMost timeouts, "
+            "and uncordon."
+        ),
     ] = False
 
     def flag_conflicts(self) -> Iterator[str]:
@@ -164,5 +171,9 @@ class DrainOptions(SharedDrainOptions, ClusterOptions):
 class EvictOptions(SharedDrainOptions, NamespaceOptions):
     pods: tuple[str, ...] = ()
     withdraw: Annotated[
-        bool, Option("Withdraw this command's and the gate's EvictionRequests, and clear clocks.")
+        bool,
+        Option(
+            "Withdraw this command's and the gate's EvictionRequests, and restart the atMost "
+            "timeouts."
+        ),
     ] = False

@@ -1,4 +1,4 @@
-"""The JSON output of ``usher nodes``, described in docs/file-formats.md#json-output."""
+"""The JSON output of ``usher nodes``, described in docs/file-formats.md#usher-nodes."""
 
 import json
 from typing import Any

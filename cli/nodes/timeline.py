@@ -13,8 +13,10 @@ class NodeEvent(FileModel):
     """A failure or recovery of the named nodes, or of a fraction of a zone."""
 
     after_seconds: StrictFloat = Field(default=0.0, ge=0)
+    """The offset from the start."""
     state: Health
     nodes: tuple[str, ...] = ()
+    """Node names. Defaults to all nodes."""
     zone: str | None = None
     """A zone as usher nodes prints it. Defaults to all zones."""
     fraction: StrictFloat = Field(default=1.0, ge=0, le=1)
@@ -25,6 +27,7 @@ class TimelineFile(FileModel):
     """Node failures and recoveries to simulate."""
 
     start: Timestamp | None = None
+    """The start time. Defaults to now, and --now overrides it."""
     until_seconds: StrictFloat = Field(default=HORIZON, ge=0, le=366 * 24 * 3600)
     """The duration of the simulation."""
     events: tuple[NodeEvent, ...] = ()

@@ -37,10 +37,20 @@ class ServeOptions(
         WebhookSettings.port
     )
     tls_cert: Annotated[
-        Path | None, Option("PEM file with the serving certificate chain. Reloaded on change.")
+        Path | None,
+        Option(
+            "PEM file with the serving certificate chain. Reloaded on change. A broken, "
+            "mismatched or expired key pair is logged, and the current one is kept."
+        ),
     ] = None
     tls_key: Annotated[Path | None, Option("PEM file with its key. Reloaded on change.")] = None
-    self_signed: Annotated[bool, Option("Use a temporary certificate for localhost.")] = False
+    self_signed: Annotated[
+        bool,
+        Option(
+            "Use a temporary certificate for localhost. Without a kubeconfig or --gate, it implies "
+            "--offline."
+        ),
+    ] = False
     client_ca: Annotated[
         Path | None, Option("Require a client certificate signed by a CA in this PEM file.")
     ] = None
@@ -64,7 +74,8 @@ class ServeOptions(
     drain_seconds: Annotated[
         timedelta,
         Option(
-            "Seconds to keep serving after SIGTERM, while Service endpoints are updated.",
+            "Seconds to keep serving after SIGTERM, while Service endpoints are updated. Give the "
+            "pod a longer grace period than this.",
             type=Duration("0s", "10m"),
         ),
     ] = timedelta(seconds=WebhookSettings.drain)
@@ -104,8 +115,8 @@ class ServeOptions(
     gate_slots: Annotated[
         bool,
         Option(
-            "Start responders only when `usher controller` grants the pod a slot under its PDB. "
-            "Turn this off if that controller does not run."
+            "Start responders only when `usher controller` finds that the pod's PDB allows a "
+            "disruption. Turn this off if that controller does not run."
         ),
     ] = WebhookSettings.gate_slots
     gate_mutating: Annotated[

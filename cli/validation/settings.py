@@ -47,7 +47,8 @@ class ValidateOptions(RbacOptions, GuardOptions, InstallationOptions, ReportOpti
         str | None,
         Option(
             "The stored objects. A manifest with the same kind, namespace and name is validated "
-            "as an update.",
+            "as an update, and a kustomization is compared with the build of the same directory. "
+            "A violation in the change of a status is only a warning, except with --stored.",
             type=PATH,
             metavar="FILE|DIR",
         ),
@@ -104,10 +105,13 @@ class ValidateOptions(RbacOptions, GuardOptions, InstallationOptions, ReportOpti
         Literal["crd", "native", "auto"],
         Option(
             "Where the cluster reads a pod's responders: the annotation (crd) or the field "
-            "(native). Warns about pods that use only the other one."
+            "(native). A pod that uses only the other one is an error. With auto, the report "
+            "names the objects that need native mode."
         ),
     ] = "auto"
-    strict: Annotated[bool, Option("Make unknown fields and annotations errors.")] = True
+    strict: Annotated[
+        bool, Option("Make unknown fields and annotations errors. In a policy, they always are.")
+    ] = True
     fail_on_unchecked: Annotated[
         bool, Option("Exit with 1 if a file mentions Usher's API where it could not be judged.")
     ] = True

@@ -56,7 +56,7 @@ def command(options: AgentOptions) -> None:
 
     Run one beside each webhook replica; it runs until SIGTERM. With --secret, the agents share that
     Secret and copy the key pair to --dir for 'usher serve'. Without it, --dir is the only store.
-    /readyz succeeds once the key pair exists.
+    /readyz succeeds once the key pair exists. /livez fails after 5 minutes without progress.
     """
     location = options.store_location(retry=False)  # the agent has its own retry loop
     settings = AgentSettings(options.subject_names(), options.lifetimes(), options.served)

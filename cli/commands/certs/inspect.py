@@ -46,7 +46,11 @@ class InspectOptions(SubjectNameOptions, StorageOptions):
     "  usher certs inspect --dir certs\n"
     "  usher certs inspect --secret usher-system/usher-tls --validating usher -o json\n"
     "  usher certs inspect --address localhost:9443 --ca certs/ca.crt\n\n"
-    "Exit code 1: a problem was found, or less than a quarter of a lifetime remains.",
+    'JSON has the keys now, certificates, caBundles and problems. A certificate is {"role", '
+    '"names", "notBefore", "notAfter", "daysLeft", "lifeLeft", "fingerprint"}. A caBundle is '
+    '{"configuration", "webhook", "fingerprints", "agrees"}.\n\n'
+    "Exit codes: 0 no problem, 1 something is invalid, missing or out of sync, or has less than a "
+    "quarter of its lifetime left, 2 bad usage, 3 the cluster or the server is unavailable.",
 )
 def command(options: InspectOptions) -> int:
     """Show certificates and their problems.

@@ -19,7 +19,9 @@ class IssueOptions(SubjectNameOptions, LifetimeOptions, StorageOptions):
     epilog="\b\nExamples:\n"
     "  usher certs issue --dir certs --name localhost --name 127.0.0.1\n"
     "  usher certs issue --secret usher-system/usher-tls --service usher-system/usher \\\n"
-    "    --validating usher --mutating usher",
+    "    --validating usher --mutating usher\n\n"
+    "Exit codes: 0 done, 2 bad usage, or a file cannot be written or read back, 3 the cluster is "
+    "unavailable, or something undoes each write.",
 )
 def command(options: IssueOptions) -> None:
     """Issue a CA and a serving certificate.

@@ -52,7 +52,9 @@ class RotateOptions(LifetimeOptions, StorageOptions):
     epilog="\b\nExamples:\n"
     "  usher certs rotate --secret usher-system/usher-tls\n"
     "  usher certs rotate --secret usher-system/usher-tls --distrust-old --served localhost:9443\n"
-    "  usher certs rotate --leaf --dir certs",
+    "  usher certs rotate --leaf --dir certs\n\n"
+    "Exit codes: 0 done, 2 bad usage, or a file cannot be written or read back, 3 the cluster is "
+    "unavailable, or something undoes each write.",
 )
 def command(options: RotateOptions) -> None:
     """Replace the CA and the serving certificate without downtime.

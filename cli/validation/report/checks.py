@@ -172,6 +172,13 @@ _DOCUMENTS: Final[dict[str, tuple[str, Enforcement]]] = {
     CHECKED_MENTIONS: (
         """Each mention of Usher's API should be in a place where it can be judged.
 
+        These are unchecked: a file that is no manifest, a template, an encrypted value, a
+        placeholder, a value with another tool's tag, a file that cannot be read, a patch for a
+        chart or another repository, a kustomization with Usher's objects that fails to build, and
+        an error in a base that every known overlay corrects. In a repository that mentions Usher,
+        so is a manifest that is binary or encrypted as a whole, unless it is only a generator's
+        input. A placeholder is an error if it is piped in, or deployed as it is.
+
         This is a note, which fails the run, except with --no-fail-on-unchecked. Render the file and
         validate the result, and accept the file with --allow-unchecked.
 

@@ -163,7 +163,7 @@ class Case(NamedTuple):
     setup: Callable[[Scene], None] | None
     kubectl: Result
     usher: Result | None = None
-    """Set only for the differences that docs/draining.md lists."""
+    """Set only for the differences that ``usher drain --help`` lists."""
 
 
 WEB_ONLY, BOTH = Result(ok=True, evicted="web"), Result(ok=True, evicted="extra web")
