@@ -20,6 +20,7 @@ from tests.chart.holds import NO_DIALING, STILL_HELD, Pods
 from tests.chart.release import RELEASE, Release, flags
 from tests.chart.released import CHART_E7692896, RELEASED
 from tests.chart.scene import RESPONDER
+from tests.docs.answer import Answer
 from tests.e2e.waiting import eventually
 from tests.examples.shell import blocks, page
 from tools.controlplane import ControlPlane, Mode
@@ -127,7 +128,8 @@ def test_label_in_each_denial_lets_all_pods_go_until_its_undo(release):
     covered.create_held("held")
     held.create_held("held")
     held.set_fail_closed("true")
-    documented = re.findall(r"kubectl label .*fail-closed.*", page("outages.md"))
+    way_out = Answer("outages.md", "Evict pods without Usher")
+    documented = re.findall(r"kubectl label .*fail-closed.*", way_out.text)
     restored = ["kubectl label namespace only-held usher.dev/fail-closed=true --overwrite"]
 
     held.wait_for("held", 403)

@@ -21,7 +21,7 @@ from tools.controlplane import Mode
 
 pytestmark = [pytest.mark.e2e, needs_program("jq")]
 
-ANSWER = Answer("audit-trail.md", "Who evicted this pod?")
+ANSWER = Answer("troubleshooting.md", "Who evicted this pod?")
 GATE_CREATED = f"request created as {GATE_REQUESTER}"
 
 

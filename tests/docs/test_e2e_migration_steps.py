@@ -20,9 +20,7 @@ from tools.controlplane import Mode
 pytestmark = [pytest.mark.e2e, pytest.mark.needs_go]
 
 FAILOVER = "db.acme.io/failover"
-_SECTION = (
-    page("migration-and-backup.md").partition("## Migrate from CRDs")[2].partition("\n## ")[0]
-)
+_SECTION = page("native-api.md").partition("## Migrate from CRDs")[2].partition("\n## ")[0]
 TO_NATIVE, _, TO_CRDS = _SECTION.partition("### Go back to CRDs")
 _API = f"/apis/{API_VERSION}/namespaces/default"
 _NODE = "without-kubelet"

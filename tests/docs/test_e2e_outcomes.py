@@ -199,7 +199,7 @@ def drains(controller, tmp_path_factory):
 
 def follow_recipe(program, namespace):
     """Run the page's command on the log. The fake kubelet does not serve ``kubectl logs``."""
-    (script,) = (each for each in blocks(page("audit-trail.md"), "sh") if "kubectl logs" in each)
+    (script,) = (each for each in blocks(page("troubleshooting.md"), "sh") if "pod left" in each)
     log = "".join(f"{json.dumps(line)}\n" for line in program.log())
     printed = subprocess.check_output(
         ["bash", "-c", script.partition("|")[2]], input=log, text=True

@@ -9,7 +9,7 @@ from cli.commands.export import command as export
 from tests.examples.shell import ROOT, blocks, page
 from tools.generate.rendering import render
 
-PAGE: Final = page("other-installations.md")
+PAGE: Final = page("restricted-clusters.md")
 OBJECTS: Final[dict[str, Any]] = {
     each["kind"]: each
     for path in [*ROOT.glob("examples/gitops/*.yaml"), ROOT / "examples/backup.yaml"]
@@ -52,7 +52,7 @@ def test_backup_cron_job_has_a_valid_command_and_its_permissions() -> None:
     assert name == export.name
     assert export.make_context(name, arguments).params["file"] == "/backup/$(POD).jsonl"
     (granted,) = OBJECTS["ClusterRole"]["rules"]
-    needed = yaml.safe_load(blocks(page("migration-and-backup.md"), "yaml")[0])["rules"]
+    needed = yaml.safe_load(blocks(page("backup.md"), "yaml")[0])["rules"]
     assert granted["verbs"] == ["list"]
     assert all(
         any(resource in rule["resources"] and "list" in rule["verbs"] for rule in needed)

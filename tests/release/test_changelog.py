@@ -65,7 +65,8 @@ def test_each_earlier_release_has_a_date_and_the_newest_comes_first():
 
 
 def test_each_section_has_steps_or_a_kind_of_change_that_artifact_hub_knows():
-    headings = re.findall(r"^### (.*?)[ \d.]*$", CHANGELOG, re.MULTILINE)
+    releases = CHANGELOG.partition("\n## Upgrade from 0.14 or older\n")[0]
+    headings = re.findall(r"^### (.*?)[ \d.]*$", releases, re.MULTILINE)
     kinds = {"Added", "Changed", "Deprecated", "Removed", "Fixed", "Security"}
     assert set(headings) <= {"Upgrade from", "Roll back to", *kinds}
 

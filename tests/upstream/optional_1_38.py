@@ -172,7 +172,7 @@ def test_commands_do_not_claim_that_usher_yields_to_upstream_if_that_is_disabled
 
 def migration_steps():
     """The code blocks of the page's steps: commands, or the flags for the API servers."""
-    section = page("migration-and-backup.md").partition("## Migrate from CRDs")[2]
+    section = page("native-api.md").partition("## Migrate from CRDs")[2]
     steps = section.partition("\n### ")[0]
     return re.findall(r"```(console|text)\n(.*?)```", steps, re.DOTALL)
 

@@ -313,7 +313,7 @@ def test_namespace_saved_after_a_drain_is_restored_as_the_manual_says(bed, tmp_p
 
 def check_crds(cluster):
     """Run the manual's command that fails while a CRD is too old."""
-    (command,) = Answer("upgrade-and-uninstall.md", "Check the CRDs").blocks("sh")
+    (command,) = Answer("../CHANGELOG.md", "Check the CRDs").blocks("sh")
     plane = cluster.plane
     path = f"{plane.binary('kubectl').parent}:{os.environ['PATH']}"
     environment = {"PATH": path, "KUBECONFIG": str(plane.kubeconfig()), "HOME": str(plane.folder)}

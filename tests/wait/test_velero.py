@@ -24,7 +24,7 @@ def test_manual_restores_one_namespace_and_both_kinds_of_policy(resource, namesp
 
 
 def test_manual_backs_up_cluster_policies_and_restores_them_before_the_namespace():
-    commands = blocks(page("migration-and-backup.md"), "sh")
+    commands = blocks(page("backup.md"), "sh")
     backup, policies, namespace = (each.split() for each in commands if "velero" in each)
     assert backup[:3] == ["velero", "backup", "create"]
     assert "--include-cluster-resources=true" in backup

@@ -49,9 +49,7 @@ _KEPT: Final = ("name", "namespace", "labels", "annotations")
 
 @pytest.fixture
 def cluster(request: pytest.FixtureRequest) -> Iterator[Cluster]:
-    page = (Path(__file__).parents[3] / "docs" / "migration-and-backup.md").read_text(
-        encoding="utf-8"
-    )
+    page = (Path(__file__).parents[3] / "docs" / "backup.md").read_text(encoding="utf-8")
     rules = yaml.safe_load(page.partition("```yaml\n")[2].partition("```")[0])["rules"]
     with prepared_cluster(getattr(request, "param", Mode.CRD)) as cluster:
         rbac.grant_everywhere(cluster, BACKUP_USER, *rules)

@@ -214,11 +214,10 @@ def test_an_export_may_go_to_standard_output(usher: Usher) -> None:
 
 
 def test_every_flag_that_the_page_names_exists() -> None:
-    page = (Path(__file__).parents[3] / "docs" / "migration-and-backup.md").read_text(
-        encoding="utf-8"
-    )
+    docs = Path(__file__).parents[3] / "docs"
+    page = "".join((docs / name).read_text("utf-8") for name in ("backup.md", "native-api.md"))
     context = click.Context(group)
-    known = {"--raw", "--feature-gates", "--runtime-config", "--force-conflicts"}  # of others
+    known = {"--raw", "--feature-gates", "--runtime-config", "--controllers"}  # of others
     known |= {"--all", "--all-namespaces"}  # of kubectl
     known |= {"--reuse-values", "--set", "--set-file"}  # of Helm
     known |= {  # of Velero
@@ -230,7 +229,7 @@ def test_every_flag_that_the_page_names_exists() -> None:
         "--exclude-resources",
         "--existing-resource-policy",
     }
-    for name in ("export", "restore", "serve"):
+    for name in ("export", "restore", "drain"):
         command = group.get_command(context, name)
         assert command is not None
         known |= {flag for option in command.params for flag in option.opts}

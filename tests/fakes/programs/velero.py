@@ -22,7 +22,7 @@ _DROPPED_METADATA = (
 
 def commands_of_the_manual():
     """Return the flags of each restore, with their comma-separated values."""
-    commands = (b for b in blocks(page("migration-and-backup.md"), "sh") if "velero restore" in b)
+    commands = (b for b in blocks(page("backup.md"), "sh") if "velero restore" in b)
     return [
         {flag: set(value.split(",")) for flag, value in pairwise(words) if flag.startswith("--")}
         for words in map(shlex.split, commands)
