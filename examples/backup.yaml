@@ -1,5 +1,5 @@
 # Exports EvictionRequests and Evictions every hour. Set the image, and create the
-# PersistentVolumeClaim usher-backup. See docs/migration-and-backup.md.
+# PersistentVolumeClaim usher-backup. See docs/backup.md.
 apiVersion: v1
 kind: ServiceAccount
 metadata: {name: usher-backup, namespace: usher-system}

@@ -130,7 +130,7 @@ registration:
   # The webhook on `pods/eviction`. It skips kube-system, kube-node-lease and the release namespace.
   gate:
     # While the webhook is unavailable, `Fail` blocks all evictions. `Ignore` blocks those of held
-    # pods, and those in covered namespaces. See also `failClosed`.
+    # pods, and those in namespaces with a policy or responders. See also `failClosed`.
     failurePolicy: Ignore
     # While the webhook is unavailable, block all evictions in each namespace that has a policy, or a
     # pod that lists a responder. With `false`, protected pods that are not held yet can then be
@@ -141,7 +141,7 @@ registration:
     # responders; aggregated API servers that may not list pods then fail their readiness check.
     # When you turn this on, those evictions fail until the first new pod has started.
     failClosed: false
-    # Limit the pods that `failClosed` covers for their responders (Kubernetes 1.36 and newer). Set it
+    # Limit the pods that `failClosed` selects for their responders (Kubernetes 1.36 and newer). Set it
     # for namespaces with hundreds of pods: on each eviction, the API server checks every selected
     # pod in the namespace.
     failClosedPodSelector: {}
@@ -156,7 +156,8 @@ registration:
     # Limit the webhook to matching namespaces.
     namespaceSelector: {}
     # Limit the webhook to requests that match these CEL expressions. `object` is the Eviction, not
-    # the pod. An expression that fails blocks the eviction of a held pod, or in a covered namespace.
+    # the pod. An expression that fails blocks the eviction of a held pod, or in a namespace with
+    # a policy or responders.
     matchConditions: []
 
 # -- Guards
@@ -313,20 +314,20 @@ controller:
   # Fail an unfinished Eviction after this long. 0 disables the deadline.
   evictionDeadline: 0
   # Delete a finished EvictionRequest and its Eviction after this long. 0 keeps them, which
-  # costs memory in every replica. See docs/controller.md#deadlines-and-cleanup.
+  # costs memory in every replica. See docs/install.md#cleanup-of-finished-objects.
   requestTTL: 86400
   # Delete a finished Eviction with no requests, or with a successor, after this long. 0 keeps it.
   orphanTTL: 3600
-  # Treat a drain as given up after this long without a retry. With 0, neither silence nor an
-  # uncordon ends the gate's requests. See docs/gate.md#when-a-drain-is-given-up.
+  # Treat a drain as abandoned after this long without a retry. With 0, neither silence nor an
+  # uncordon ends the gate's requests. See docs/policies.md#when-a-drain-is-abandoned.
   gatePatience: 1200
   # Upper limit for a policy's `wait.atMost`. With 0, policies hold no pod.
   waitLimit: 86400
   # Let policies use `wait.until.httpGet`: the controller then calls held pods on their own IP. This
   # also allows that traffic in the chart's NetworkPolicy. First read the risks in
-  # docs/security.md#probes-of-pods.
+  # docs/security.md#http-requests-to-pods.
   waitProbes: false
-  # Pause cluster-autoscaler's scale-down of a node after a policy has denied its call. Grants
+  # Disable cluster-autoscaler's scale-down of a node while a policy holds a pod there. Grants
   # `patch` on nodes, which an admission policy limits to Usher's two annotations and its taint.
   annotateHeldNodes: false
   # No policy holds the pods of a node that has one of these taints, as it is about to be reclaimed.
@@ -401,7 +402,7 @@ revisionHistoryLimit: 3
 terminationGracePeriodSeconds: 60
 podDisruptionBudget:
   # Create a PDB for each Deployment with more than one replica. Without it, a drain can evict all
-  # of Usher's pods at once, and then fails in the covered namespaces.
+  # of Usher's pods at once, and then fails in the namespaces with a policy or responders.
   enabled: true
   # A number or a percentage.
   maxUnavailable: 1

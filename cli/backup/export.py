@@ -25,7 +25,7 @@ from rules.text.texts import pluralize, printable
 _KINDS: Final = {EVICTION_REQUESTS: "EvictionRequest", EVICTIONS: "Eviction"}
 _SERVER_METADATA: Final = ("managedFields", "resourceVersion", "selfLink")
 """Metadata that is only meaningful to the original API server."""
-ROLE_PAGE: Final = "docs/migration-and-backup.md"
+ROLE_PAGE: Final = "docs/backup.md"
 """The page with the RBAC role for export and restore."""
 
 

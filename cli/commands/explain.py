@@ -138,7 +138,7 @@ _USUAL_SCOPE: Final = ("Eviction: UPDATE of status",)
 _MARKDOWN_INTRODUCTIONS: Final = {
     "check": f"{INTRODUCTIONS['check']} For YAML that kubectl reads, `json-values` "
     "[can be a warning](file-formats.md#yaml-and-json).",
-    "reason": "What [`usher drain`](draining.md#preflight) can find for a pod. The reasons that "
+    "reason": "What [`usher drain`](draining.md) can find for a pod. The reasons that "
     "`usher check` reports too are among its [findings](findings.md).",
 }
 _is_own_source = re.compile(r"Usher's own( \w+)?(; .*\.md)?\.|docs/.* \(Usher's own\)\.").fullmatch

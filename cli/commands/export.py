@@ -36,6 +36,6 @@ def command(options: ExportOptions) -> None:
 
     Use it for disaster recovery, and before switching from CRDs to the native API, which hides the
     existing objects. FILE must not exist, and appears only when it is complete.
-    See docs/migration-and-backup.md.
+    See docs/backup.md.
     """
     export(options.file, options.namespace, options)

@@ -40,6 +40,6 @@ def command(options: RestoreOptions) -> int:
 
     Requests keep their requester, intent, target UID, labels and annotations. Finished requests are
     skipped. So are Evictions: the controller creates new ones, and responders start again. Existing
-    objects are never changed, so it is safe to repeat. See docs/migration-and-backup.md.
+    objects are never changed, so it is safe to repeat. See docs/backup.md.
     """
     return restore(options.file, options.output, options, dry_run=options.dry_run)

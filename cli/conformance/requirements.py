@@ -3,7 +3,7 @@
 from enum import StrEnum
 from typing import Final
 
-PAGE: Final = "docs/responder-protocol.md"
+PAGE: Final = "docs/responders.md"
 
 
 class ProtocolRequirement(StrEnum):

@@ -26,22 +26,28 @@ HOLD_DESCRIPTIONS: Final[Mapping[type[ApiType], Mapping[str, str]]] = {
     HoldSpec: {"": "The held pod.", "pod": "Its name and UID.", "node": "The name of its node."},
     HoldStatus: {
         "": "The state of the hold.",
-        "phase": "Waiting for a policy, Responding, Released, Abandoned or Gone.",
+        "phase": "Waiting: a policy holds the pod, or Usher would deny its replacement. "
+        "Responding: the pod waits for its responders, or for its PDB before they start. It also "
+        "has the EvictionRequest gate-POD_UID, whose intent is Withdrawn while it waits for the "
+        "PDB. Released: Usher no longer delays the eviction, but if a PDB refuses it, a policy can "
+        "hold the pod again. Abandoned: the drain has stopped, and atMost keeps counting. Gone: "
+        "the pod is terminating, has finished or has been deleted.",
         "reason": "Why the hold is in this phase.",
         "limitTime": "When the policies stop holding the pod at the latest.",
         "expired": "Whether that limit has released the pod.",
         "clocks": "The times from which the limits count.",
-        "lastCallTime": "The last recorded call. An open request and a paused scale-down count as "
-        "calls. They are recorded at least every 5 minutes.",
-        "lastCaller": "The user who made the last recorded pods/eviction call.",
-        "callers": "The last recorded call of each user, by a digest of the name. The key pause "
-        "has the end of a paused scale-down.",
+        "lastCallTime": "The last recorded eviction attempt. An open request and a disabled "
+        "scale-down count as attempts. They are recorded at least every 5 minutes.",
+        "lastCaller": "The user who made the last recorded eviction attempt.",
+        "callers": "The last recorded attempt of each user, by a digest of the name. The key pause "
+        "has the time until which the node's scale-down was disabled.",
         "requested": "Whether an EvictionRequest stands for the caller, who need not retry.",
-        "cordoned": "Whether the node was cordoned at a call of this drain.",
-        "autoscaler": "Whether cluster-autoscaler was draining the node at that call.",
-        "deferred": "Whether Usher has paused cluster-autoscaler's scale-down for this pod.",
+        "cordoned": "Whether the node was cordoned at an attempt of this drain.",
+        "autoscaler": "Whether cluster-autoscaler was draining the node at that attempt.",
+        "deferred": "Whether Usher has disabled cluster-autoscaler's scale-down for this pod.",
         "nodeNotReadyTime": "Since when the pod's node has not been ready.",
-        "probePassedTime": "When the pod last answered 200 while it had its workload's turn.",
+        "probePassedTime": "When until.httpGet last answered 200 while the pod was the next of its "
+        "workload to go.",
         "probeProblem": "Why until.httpGet is not met.",
         "workload": "What the controller has decided for keepAvailable.",
     },
@@ -50,36 +56,38 @@ HOLD_DESCRIPTIONS: Final[Mapping[type[ApiType], Mapping[str, str]]] = {
         "name": "The workload's kind and name.",
         "protection": "Turns, Surge, PodDisruptionBudget or None. It is GoesLast while a pod that "
         "can return only to its node waits for the other pods there.",
-        "turnTime": "When the workload could last spare this pod. A turn lasts 10 seconds.",
-        "size": "The workload's pods at that turn. After the eviction, the pod counts as "
+        "turnTime": "When the workload could last spare this pod. That is valid for 10 seconds.",
+        "size": "The workload's pods at turnTime. After the eviction, the pod counts as "
         "unavailable until there are this many again, or as many as their owner wants.",
-        "problem": "Why the pod has no turn. While this is set, turnTime allows no eviction.",
-        "ready": "The workload's ready pods at that turn, or else the most during this wait. "
-        "After a turn, the pod's place stays taken until there are this many again.",
-        "last": "Set if the pod goes last, because its eviction can take its workload down, or "
-        "because it can return only to its node.",
+        "problem": "Why the workload cannot spare the pod. While this is set, turnTime allows no "
+        "eviction.",
+        "ready": "The workload's ready pods at turnTime, or else the most during this wait. After "
+        "turnTime, the pod counts as unavailable until there are this many again.",
+        "last": "Set if the pod is evicted last, because its eviction can take its workload down, "
+        "or because it can return only to its node.",
     },
     LastPlace: {
-        "": "What a pod that goes last on its node waits for.",
+        "": "What a pod that is evicted last on its node waits for.",
         "after": "The namespace and name of the held pod with the latest limit, or only its UID "
-        "if it is in another namespace. It is empty while the drain's first calls arrive.",
+        "if it is in another namespace. It is empty while the drain's first evictions arrive.",
         "limitTime": "When that wait ends at the latest.",
     },
     Clocks: {
-        "": "The pod's clocks. They are all reset after two hours without a call.",
-        "startTime": "When the first clock started. The administrator's cap counts from here.",
-        "attemptTime": "When the current drain began. For probes and keepAvailable, the cap "
-        "counts from here.",
-        "startedBy": "The user or requester that started the first clock.",
+        "": "The pod's timeouts. They all restart after two hours without an eviction attempt.",
+        "startTime": "When the first timeout started. controller.waitLimit counts from here.",
+        "attemptTime": "When the current drain began. For until.httpGet and keepAvailable, "
+        "controller.waitLimit counts from here.",
+        "startedBy": "The user or requester that started the first timeout.",
         "policies": "When each policy's atMost starts, for each kind of condition that it has.",
     },
     PolicyClock: {
-        "": "One policy's clock.",
+        "": "One policy's atMost timeout.",
         "policy": "The policy's kind and name.",
         "condition": "Time, Work, Probe or Availability.",
         "startTime": "It is in the future while another policy holds the pod by an earlier kind.",
         "startedBy": "The user or requester that started it.",
-        "metTime": "Since when the condition has been met. A probe counts as met until it fails.",
+        "metTime": "Since when the condition has been met. until.httpGet counts as met until it "
+        "fails.",
     },
 }
 

@@ -41,8 +41,8 @@ from rules.text.times import ZERO, format_time
 ANSWER_TIME: Final = timedelta(seconds=30)
 """A leader that leaves a queued request unanswered for this long counts as stalled."""
 _OWN_SLOTS_WARNING: Final = (
-    "Warning: no controller has answered a request for a slot, so this command now counts each "
-    "PodDisruptionBudget's slots itself. Run no other drain until it ends, or responders may start "
+    "Warning: no controller has answered, so this command itself counts the disruptions that each "
+    "PodDisruptionBudget allows. Run no other drain until it ends, or responders may start "
     "on more pods than a PodDisruptionBudget allows."
 )
 _CLAIM: Final = {BLOCKER_ANNOTATION: None, OFFER_ANNOTATION: None}

@@ -51,7 +51,7 @@ def _describe_own_requests(drain: DrainRun) -> Iterator[str]:
             yield printable(f"That canceled the work of {names}, which the next run starts again.")
             yield "If each run is shorter than that work, pass --keep-requests."
         yield "To continue, run the same command again."
-        yield f"To cancel, and reset the clocks: {_withdraw_command()}"
+        yield f"To cancel, and restart the atMost timeouts: {_withdraw_command()}"
 
 
 def _pod_lines(pods: Iterable[Key]) -> Iterator[str]:

@@ -155,7 +155,10 @@ async def _delete_holds(
         # A user may withdraw requests without the permissions for EvictionHolds.
         if dry_run is DryRun.NONE and not is_permission_missing(denied):
             raise
-        echo_inert(f"Warning: the clocks of held pods stay: {denied.explanation}", err=True)
+        echo_inert(
+            f"Warning: the atMost timeouts of held pods keep running: {denied.explanation}",
+            err=True,
+        )
         return []
     return holds
 

@@ -1,4 +1,4 @@
-"""A problem or note of ``usher check``. CONTRIBUTING.md says how to add one."""
+"""A problem or note of ``usher check``. tests/recipes/README.md says how to add one."""
 
 from collections.abc import Callable, Iterable
 from dataclasses import KW_ONLY, dataclass

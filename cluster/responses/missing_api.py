@@ -7,7 +7,7 @@ from rules.model.api import GROUP
 MISSING_API: Final = (
     "does not serve lifecycle.k8s.io, so no responder runs: the gate skips them, or denies their "
     "pods if it started while that API existed. A controller that starts now does not lead, so it "
-    "probes no endpoint, pauses no scale-down and deletes no EvictionHold"
+    "calls no until.httpGet, disables no scale-down and deletes no EvictionHold"
 )
 """The rest of a sentence about a cluster that lacks the API."""
 HIDDEN_CRDS: Final = (

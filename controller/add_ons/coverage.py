@@ -203,7 +203,7 @@ class LiftedNamespaceCollector(Collector):
         gauge = GaugeMetricFamily(
             f"{PREFIX}outage_protection_lifted",
             f"1 for each namespace that has the label {FAIL_CLOSED_LABEL}=false, and would"
-            f" otherwise be covered. After {MAX_SERIES:,} series, further namespaces count as"
+            f" otherwise be protected. After {MAX_SERIES:,} series, further namespaces count as"
             f" {OTHER_NAMESPACES}; from the leader.",
             labels=("resource_namespace",),
         )

@@ -181,6 +181,6 @@ class Prompts(AddOn):
         except NotFound:
             pass
         except ClusterFailure as failure:
-            _log.debug("cannot prompt a pod's controller", **key._asdict(), error=str(failure))
+            _log.debug("cannot make a pod's controller retry", **key._asdict(), error=str(failure))
             return False
         return True

@@ -143,7 +143,7 @@ def scale_down_remedy(
         return "" if can_pause else f"set Usher's chart value {CHART_VALUE}=true"
     remedy = (
         f"lower the policy's atMost, or use nodes that are not scaled down {RESTARTS}; "
-        "Usher pauses no scale-down for a label, an annotation, a probe or keepAvailable"
+        "Usher disables no scale-down for a label, an annotation, until.httpGet or keepAvailable"
     )
     if is_managed:
         return remedy

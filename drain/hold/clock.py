@@ -26,7 +26,7 @@ from rules.text.times import ZERO
 
 LONGEST_SILENCE: Final = timedelta(hours=2)
 MET_TIME: Final = timedelta(minutes=1)
-_RESET_REASON: Final = "a policy's clock was reset; the next denied call starts it again"
+_RESET_REASON: Final = "a policy's atMost timeout starts again at the next denied eviction"
 
 
 def reset_clocks(hold: EvictionHold, now: datetime) -> EvictionHold:

@@ -67,5 +67,5 @@ def describe_withdrawal(cause: WithdrawalCause, node: str, patience: timedelta) 
         case WithdrawalCause.UNCORDONED:
             return f"node {node} was uncordoned"
         case WithdrawalCause.PREEMPTED:
-            return "the caller has stopped retrying, and another pod needs the slot"
+            return "the caller has stopped retrying, and another pod waits for the same PDB"
     return "a PodDisruptionBudget refuses to evict the pod, which its responders have made unready"

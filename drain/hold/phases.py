@@ -46,7 +46,7 @@ _FREQUENT_RECORD: Final = timedelta(seconds=30)
 """How often they are recorded while a minute without one would reset a clock, and while the
 leader uses them to decide whose turn it is."""
 _NEVER: Final = datetime.max.replace(tzinfo=UTC)
-RESPONDING_REASON: Final = "the pod waits for a slot or for its responders"
+RESPONDING_REASON: Final = "the pod waits for its PDB or for its responders"
 
 
 class Step(Enum):
@@ -314,7 +314,7 @@ def _with_caller(hold: EvictionHold, caller: str, now: datetime) -> EvictionHold
 def _reason(status: HoldStatus, decision: WaitDecision) -> str:
     if status.phase == Phase.RESPONDING:
         return RESPONDING_REASON
-    pause = "cluster-autoscaler's scale-down is paused: " if status.deferred else ""
+    pause = "cluster-autoscaler's scale-down is disabled: " if status.deferred else ""
     return truncate_keeping_limit(pause + decision.message, MAX_TEXT)
 
 

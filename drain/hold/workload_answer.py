@@ -33,7 +33,7 @@ _LAST_CHECK: Final = timedelta(seconds=4)
 """The gate ends a pod's last place by itself, so the leader checks the pod this long before."""
 _FREE_REASON: Final = "keepAvailable lets the pod go at the next attempt"
 """Only an attempt ends the phase Waiting, so commands show the pod as held until then."""
-_UNUSED_TURN: Final = "the pod was not evicted during its turn"
+_UNUSED_TURN: Final = "the pod was not evicted while its workload could spare it"
 _SURGE_REASON: Final = "keepAvailable asks surge for a replacement at the next attempt"
 
 

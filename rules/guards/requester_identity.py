@@ -6,8 +6,8 @@ references and finalizers. Controllers, the garbage collector and the namespace 
 delete requests and change their owners and finalizers. Controllers may also update a request
 annotated ``usher.dev/slots``, or one of ``usher drain`` with ``usher.dev/cordoned-node``.
 Once a request is being deleted, any user with update permission may remove its finalizers. Writing
-``usher.dev/wait-*`` or ``usher.dev/probe-*`` annotations on the gate's request sets a pod's clock,
-and needs the permission in all namespaces.
+``usher.dev/wait-*`` or ``usher.dev/probe-*`` annotations on the gate's request sets the start of a
+pod's ``atMost`` timeout, and needs the permission in all namespaces.
 
 Why: a namespace editor could otherwise impersonate a requester, or cancel a node drain by
 withdrawing its request, adding a missing owner or setting a past deadline.

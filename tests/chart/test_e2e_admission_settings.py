@@ -278,7 +278,13 @@ def test_validate_with_the_settings_file_and_audit_without_flags_agree_with_the_
     denials = Counter(rule for each in verdicts for rule in each.denying_rules)
     assert denials.keys() > {*GUARDS, "effective-policy"}, denials
     warnings = " ".join(warning for each in verdicts for warning in each.warnings)
-    causes = ("the gate is off", "only warns", "probes are off", "cluster's limit", "gate excludes")
+    causes = (
+        "the gate is off",
+        "only warns",
+        "until.httpGet is off",
+        "cluster's limit",
+        "gate excludes",
+    )
     causes += ("selects every pod", "surge is off", "which expires", "which expired")
     assert [each for each in (*GUARDS, *causes) if each not in warnings] == []
     assert Verdict(set(), set()) in verdicts

@@ -194,7 +194,7 @@ def test_docs_explain_a_node_that_stays(scene, terminal):
     scene.hold("backup", lambda status: status.get("autoscaler"))
     output = terminal.run(show_status, node=node)
     answer.assert_explains(line_with(output, "/runner "), "held by a policy")
-    assert "scale-down is paused" not in output, "the runner needs the autoscaler's next attempt"
+    assert "scale-down is disabled" not in output, "the runner needs the autoscaler's next attempt"
     task = owner("batch.example.com/v1", "Task", "single")
     scene.add_pod("single", task, app="single")
     scene.add_closed_pdb("single", {"app": "single"}, task)
@@ -205,7 +205,7 @@ def test_docs_explain_a_node_that_stays(scene, terminal):
     scene.hold("backup", lambda status: status.get("deferred"))
     output = terminal.run(show_status, node=node)
     answer.assert_explains(
-        line_with(output, "/backup "), "held by a policy", "scale-down is paused"
+        line_with(output, "/backup "), "held by a policy", "scale-down is disabled"
     )
     answer.assert_explains(
         terminal.run(show_annotations, node=node),
@@ -227,7 +227,7 @@ def test_docs_explain_an_early_eviction(scene, terminal):
     scene.wait_for_event("expired", "EvictionWaitExpired")
     output = terminal.run(show_events, namespace=namespace, pod="expired")
     answer.assert_explains(output, "EvictionWaitExpired")
-    assert re.search(r"The clock was started at \S+ by admin", output)
+    assert re.search(r"The atMost timeout was started at \S+ by admin", output)
 
     scene.kubectl("taint", "node", node, "aws-node-termination-handler/spot-itn:NoSchedule")
     eventually(lambda: scene.evict("reclaimed") == 201, "the taint lets the pod go")

@@ -70,8 +70,8 @@ def test_make_help_lists_every_target() -> None:
 
 
 def test_manual_explains_every_phase_of_a_hold() -> None:
-    section = page("gate.md").partition("## EvictionHolds")[2].partition("\n## ")[0]
-    explained = re.findall(r"^\| `(\w+)` \|", section, re.MULTILINE)
+    (row,) = re.findall(r"^\| `status.phase` \|.*", page("api.md"), re.MULTILINE)
+    explained = re.findall(r"(\w+): ", row)
     assert set(explained) == {phase.value for phase in Phase if phase is not Phase.NONE}
 
 
@@ -90,7 +90,6 @@ def test_documented_usher_flags_exist() -> None:
 
 
 def test_source_files_and_link_targets_exist() -> None:
-    """Links must also work in the repository, where the site's generated pages are missing."""
     packages = "rules|drain|cluster|webhook|controller|certs|cli|sdk|tests|tools"
     named: set[Path] = set()
     for path in [*ROOT.glob("*.md"), *(ROOT / "docs").rglob("*.md")]:
@@ -110,14 +109,14 @@ def _registered() -> set[tuple[str, str]]:
 
 
 def test_documented_certs_inspect_command_names_every_webhook_configuration() -> None:
-    (command,) = re.findall(r"^usher certs inspect [^`]*", page("incidents.md"), re.MULTILINE)
+    (command,) = re.findall(r"^usher certs inspect [^`]*", page("certificates.md"), re.MULTILINE)
     named = set(re.findall(r"--(validating|mutating) (\S+)", command))
     assert {(f"{kind}webhookconfiguration", name) for kind, name in named} == _registered()
 
 
 def test_webhook_page_lists_every_validating_configuration() -> None:
     rows = re.findall(
-        r"^\| `([a-z-]+)` \| (?:CREATE|UPDATE|DELETE) ", page("webhook.md"), re.MULTILINE
+        r"^\| `([a-z-]+)` \| (?:CREATE|UPDATE|DELETE) ", page("admission-webhook.md"), re.MULTILINE
     )
     kind = "validatingwebhookconfiguration"
     assert {(kind, name) for name in rows} == {each for each in _registered() if each[0] == kind}
@@ -185,14 +184,12 @@ _FOREIGN: Final = {
     "ValidatingAdmissionPolicy",
     "failed to find resource referenced by paramKind",
     "exceeded quota",
-    # OpenSSL and aiohttp
+    # OpenSSL
     "certificate verify failed: unable to get local issuer certificate",
     "self-signed certificate in certificate chain",
     "IP address mismatch",
     "Hostname mismatch",
-    "Cannot connect to host",
     # kubelets, and kubectl that shows them
-    "ImagePullBackOff",
     "Init:0/1",
     "OOMKilled",
     "MountVolume.SetUp failed",

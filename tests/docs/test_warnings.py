@@ -21,6 +21,8 @@ def _steps(text):
 
 def _offenders(is_wrong):
     texts = {each.name: each.read_text(encoding="utf-8") for each in _GUIDES}
+    relaxing = Answer("troubleshooting.md", "Relaxing a PDB").text
+    texts["troubleshooting.md"] = texts["troubleshooting.md"].replace(relaxing, "")
     return [(name, step) for name, text in texts.items() for step in _steps(text) if is_wrong(step)]
 
 
@@ -52,14 +54,14 @@ def test_quick_start_needs_no_opt_out_because_it_surges_only_its_demo():
         ("surge.md", "Enable surge", "label the Deployment's pods"),
         ("surge.md", "Opt out", "Give the pod template the label"),
         ("node-pool-upgrade.md", "If a replacement pod stays Pending", "Honor"),
-        ("migration-and-backup.md", "Migrate from CRDs to the native API", "move the responders"),
-        ("migration-and-backup.md", "Go back to CRDs", "move the responders"),
+        ("native-api.md", "Migrate from CRDs to the native API", "move the responders"),
+        ("native-api.md", "Go back to CRDs", "move the responders"),
         ("drain-tools.md", "descheduler", "request-evict-only"),
         ("responders.md", "Registering and priorities", "add them to the pod template"),
         ("policies.md", "Register your own responders", "kubectl rollout restart"),
         ("findings.md", "no-readiness-probe", "readinessProbe"),
         ("findings.md", "missing-responders", "kubectl rollout restart"),
-        ("rules.md", "replacement-denied", "Correct the policy"),
+        ("findings.md", "replacement-denied", "Correct the policy"),
     ],
 )
 def test_step_that_changes_a_pod_template_says_that_it_restarts_the_pods(page, heading, action):
@@ -74,7 +76,7 @@ def test_step_that_changes_a_pod_template_says_that_it_restarts_the_pods(page, h
         ("surge.md", "Enable surge", "[restarts the pods]", "kubectl patch"),
         ("surge.md", "Opt out", "strategy `Recreate`", "usher.dev/surge"),
         ("responders.md", "Try it", "`gate=hold` and `audit=false`", "```python"),
-        ("security.md", "Fail closed", "Every eviction", "kubectl label"),
+        ("outages.md", "Fail closed", "Every eviction", "kubectl label"),
         ("incidents.md", "Switch Usher off", "without its policies and responders", "helm upgrade"),
     ],
 )
@@ -88,7 +90,7 @@ def test_warning_precedes_its_step(page, heading, warning, step):
     ("page", "heading", "facts"),
     [
         ("concepts.md", "Changing a pod template", ["restarts the pods", "policy", "responder"]),
-        ("concepts.md", "Relaxing a PDB", ["go down", "policy first", "AlwaysAllow"]),
+        ("troubleshooting.md", "Relaxing a PDB", ["go down", "policy first", "AlwaysAllow"]),
         ("surge.md", "Opt out", ["the old and the new pod run at the same time", "corrupt"]),
     ],
 )

@@ -134,7 +134,7 @@ def test_pod_is_held_until_its_time_limit_if_the_controller_never_gives_it_a_tur
     hold = called(serving())
     assert hold.status.reason == (
         "ResponderPolicy keep holds the pod to keep its workload available (Usher's controller "
-        "has not given the pod a turn); waiting until 2026-07-01T12:10:00Z at most"
+        "has not allowed the pod to go yet); waiting until 2026-07-01T12:10:00Z at most"
     )
     assert decide_hold(hold, serving(), at(10) - SECOND).holds
     assert decide_hold(hold, serving(), at(10)).is_expired
@@ -160,7 +160,10 @@ def test_only_a_pod_that_waits_for_a_replacement_gets_its_cause(answer, problem)
 
 @pytest.mark.parametrize(
     ("answer", "problem"),
-    [(NO_ROOM, "pod web-1 is unavailable"), (TURN, "the pod was not evicted during its turn")],
+    [
+        (NO_ROOM, "pod web-1 is unavailable"),
+        (TURN, "the pod was not evicted while its workload could spare it"),
+    ],
 )
 def test_limit_does_not_blame_a_controller_that_has_answered(answer, problem):
     hold = record_answer(called(serving()), answer, serving(), at(10) - SECOND)

@@ -46,7 +46,7 @@ def test_drain_counts_as_abandoned_when_retries_stop_or_the_node_is_uncordoned(
     [
         (WithdrawalCause.SILENCE, "has not retried for 20m"),
         (WithdrawalCause.UNCORDONED, "node-1 was uncordoned"),
-        (WithdrawalCause.PREEMPTED, "another pod needs the slot"),
+        (WithdrawalCause.PREEMPTED, "another pod waits for the same PDB"),
         (WithdrawalCause.REFUSED, "PodDisruptionBudget refuses"),
     ],
 )

@@ -117,7 +117,7 @@ def test_surge_counts_as_ended_only_once_its_responder_has_completed(state, want
 
 def test_last_ready_replica_waits_for_another_held_pod_only_if_that_pods_limit_is_later():
     decision = decide_hold(last(NO_ROOM), serving(), at(20))
-    assert "(pod web-1 is unavailable; otherwise it goes last on its node" in decision.reason
+    assert "(pod web-1 is unavailable; otherwise it is evicted last on its node" in decision.reason
     assert (decision.until, decision.goes_last) == (at(60), True)
     assert plan(NO_ROOM, job()._replace(limit=at(5))) is None
 
@@ -236,7 +236,9 @@ def test_tied_pod_waits_for_a_neighbor_whose_limit_is_earlier_than_its_own():
     assert plan(TIED, soon) == LastPlace("shop/other", at(2))
     assert plan(TIED, arriving=True) == LastPlace("", at(1))
     decision = decide_hold(last(TIED, place=plan(TIED, soon)), serving(), at(1))
-    assert "because it can return only to this node (it goes last on its node" in decision.reason
+    assert (
+        "because it can return only to this node (it is evicted last on its node" in decision.reason
+    )
     assert (decision.until, decision.goes_last, decision.awaits_workload) == (at(10), True, False)
 
 

@@ -1,4 +1,4 @@
-"""The documented first request, on a real cluster with the permissions of controller.md."""
+"""The documented first request, on a real cluster with the example's permissions."""
 
 from pathlib import Path
 

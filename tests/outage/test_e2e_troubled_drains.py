@@ -52,7 +52,8 @@ def wait_until_databases_go_last(pool):
     def go_last():
         statuses = hold_statuses(pool)
         limit = statuses.pop(pool.job, {}).get("limitTime")
-        words = f"goes down without it (it goes last on its node, after pod {pool.namespace}/report"
+        neighbor = f"{pool.namespace}/report"
+        words = f"goes down without it (it is evicted last on its node, after pod {neighbor}"
         shown = [(words in each["reason"], each.get("limitTime")) for each in statuses.values()]
         return shown == [(True, limit)] * len(DATABASES)
 

@@ -188,7 +188,9 @@ def cordon_does_not_prevent_a_clock_reset(case, cluster, folder):
     wait_for_denial(KubectlDrain(node, folder), WAITING)
     start = hold_start(control, other)
     assert WAITING not in KubectlDrain(control, folder).wait()
-    assert f"The clock was started at {start} by admin." in warning(control, "EvictionWaitExpired")
+    assert f"The atMost timeout was started at {start} by admin." in warning(
+        control, "EvictionWaitExpired"
+    )
 
 
 def hold_of_release_3_stays_waiting_until_the_calls_stop(minutes, cluster, _folder):

@@ -55,7 +55,11 @@ def policy_review(operation="CREATE", subresource="", **spec):
         ({"wait": {"atMost": "7d"}}, {}, "limit of 1d; lower it"),
         ({"wait": {"atMost": "1h"}}, {"gate": "warn"}, "the gate only warns"),
         ({"wait": {"atMost": "1h"}}, {"gate_exclude_namespace": ("default",)}, "'default'"),
-        ({"wait": {"atMost": "1h", "until": {"httpGet": {"port": 80}}}}, {}, "probes are off"),
+        (
+            {"wait": {"atMost": "1h", "until": {"httpGet": {"port": 80}}}},
+            {},
+            "until.httpGet is off",
+        ),
         ({"podSelector": {}, "wait": {"atMost": "1h"}}, {}, "every pod and has no condition"),
     ],
 )

@@ -20,20 +20,20 @@ class _Moment(NamedTuple):
 
 
 _FIRST_HOUR: Final = 9
-_START: Final = _Moment(_FIRST_HOUR, ("First denied", "call"), is_running=True)
+_START: Final = _Moment(_FIRST_HOUR, ("First denied", "eviction"), is_running=True)
 _STOP: Final = _Moment(10, ("The drain", "stops"), is_running=True)
 _LIMIT: Final = ("Usher releases", "the pod")
 _EXAMPLES: Final = {
-    f"A busy pod with atMost: {_AT_MOST}h. The drain returns before the clock is reset.": (
+    f"A busy pod with atMost: {_AT_MOST}h. The drain returns within two hours.": (
         _START,
         _STOP,
         _Moment(11, ("The drain", "returns"), is_running=True),
         _Moment(_START.hour + _AT_MOST, _LIMIT, is_running=False),
     ),
-    "The same pod. The drain returns after the clock was reset.": (
+    "The same pod. The drain returns after more than two hours.": (
         _START,
         _STOP,
-        _Moment(_STOP.hour + _RESET_HOURS, ("The clock", "is reset"), is_running=False),
+        _Moment(_STOP.hour + _RESET_HOURS, ("The timeout", "is reset"), is_running=False),
         _Moment(13, ("The drain", "returns"), is_running=True),
         _Moment(13 + _AT_MOST, _LIMIT, is_running=False),
     ),
@@ -72,7 +72,7 @@ def _timeline(y: int, title: str, moments: Sequence[_Moment]) -> Iterator[str]:
 
 def _bar(left: int, right: int, top: int, hours: int) -> Iterator[str]:
     yield f'<rect class="usher" x="{left}" y="{top}" width="{right - left}" height="28" rx="6"/>'
-    yield _text((left + right) // 2, top + 19, f"The clock runs for {hours} hours")
+    yield _text((left + right) // 2, top + 19, f"The timeout runs for {hours} hours")
 
 
 def _lines(x: int, y: int, lines: Sequence[str]) -> Iterator[str]:

@@ -71,7 +71,7 @@ def pictures() -> dict[str, str]:
         "hold-clock.svg": _picture(
             960,
             hold_picture.HEIGHT,
-            "The clock of a hold",
+            "The atMost timeout of a hold",
             hold_picture.description(),
             list(hold_picture.parts()),
         ),

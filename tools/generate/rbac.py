@@ -35,7 +35,8 @@ These are the permissions of a release named `usher`. With `topology: separate`,
 its own ServiceAccount. With the default `topology: sidecar`, the webhook, the controller and the
 certificate agent share one. Disabling a feature removes the permissions that only it needs.
 [Security](security.md#if-ushers-serviceaccount-is-compromised) describes the risks.
-If a server lacks a permission, [evictions can wait](gate.md#when-a-read-fails) until you grant it.
+If a server lacks a permission,
+[evictions can wait](troubleshooting.md#why-is-a-drain-stuck) until you grant it.
 
 The certificate agent may patch exactly the webhook configurations of the release, so that list of
 names also includes `usher-gate-closed` and `usher-gate-closed-namespaces` when they exist. A

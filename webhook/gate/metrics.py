@@ -19,7 +19,7 @@ class GateMetrics:
         )
         self.held = new.gauge(
             "held_pods",
-            "Pods held for a slot or for their responders. Every replica reports all of them.",
+            "Pods held for their PDB or their responders. Every replica reports all of them.",
         )
         self.longest_hold = new.gauge("longest_hold_seconds", "Age of the oldest of those holds.")
         self.waiting = new.gauge(
@@ -27,7 +27,7 @@ class GateMetrics:
         )
         self.longest_wait = new.gauge(
             "longest_wait_seconds",
-            "Age of the oldest clock of a pod that a policy's wait holds, for any tool.",
+            "Age of the oldest atMost timeout of a pod that a policy holds, for any tool.",
         )
         self.hold_write_failures = new.counter(
             "hold_write_failures",

@@ -196,7 +196,7 @@ spec:
                     properties:
                       httpGet:
                         description: Hold the pod until this endpoint on its own IP answers 200. The cluster's administrator
-                          must enable probes. Required.
+                          must set controller.waitProbes. Required.
                         properties:
                           path:
                             description: The path, such as /safe-to-evict, with an optional query. Defaults to /.
@@ -472,34 +472,35 @@ spec:
             description: The state of the hold.
             properties:
               autoscaler:
-                description: Whether cluster-autoscaler was draining the node at that call.
+                description: Whether cluster-autoscaler was draining the node at that attempt.
                 type: boolean
               callers:
                 additionalProperties:
                   format: date-time
                   pattern: ^[0-9]{4}-[0-9]{2}-[0-9]{2}T[0-9]{2}:[0-9]{2}:[0-9]{2}([.,][0-9]+)?(Z|[+-]([01][0-9]|2[0-4]):([0-5][0-9]|60))$
                   type: string
-                description: The last recorded call of each user, by a digest of the name. The key pause has the end of a
-                  paused scale-down.
+                description: The last recorded attempt of each user, by a digest of the name. The key pause has the time until
+                  which the node's scale-down was disabled.
                 type: object
               clocks:
                 description: The times from which the limits count.
                 properties:
                   attemptTime:
-                    description: When the current drain began. For probes and keepAvailable, the cap counts from here.
+                    description: When the current drain began. For until.httpGet and keepAvailable, controller.waitLimit counts
+                      from here.
                     format: date-time
                     pattern: ^[0-9]{4}-[0-9]{2}-[0-9]{2}T[0-9]{2}:[0-9]{2}:[0-9]{2}([.,][0-9]+)?(Z|[+-]([01][0-9]|2[0-4]):([0-5][0-9]|60))$
                     type: string
                   policies:
                     description: When each policy's atMost starts, for each kind of condition that it has.
                     items:
-                      description: One policy's clock.
+                      description: One policy's atMost timeout.
                       properties:
                         condition:
                           description: Time, Work, Probe or Availability.
                           type: string
                         metTime:
-                          description: Since when the condition has been met. A probe counts as met until it fails.
+                          description: Since when the condition has been met. until.httpGet counts as met until it fails.
                           format: date-time
                           pattern: ^[0-9]{4}-[0-9]{2}-[0-9]{2}T[0-9]{2}:[0-9]{2}:[0-9]{2}([.,][0-9]+)?(Z|[+-]([01][0-9]|2[0-4]):([0-5][0-9]|60))$
                           type: string
@@ -520,31 +521,31 @@ spec:
                     type: array
                     x-kubernetes-list-type: atomic
                   startTime:
-                    description: When the first clock started. The administrator's cap counts from here.
+                    description: When the first timeout started. controller.waitLimit counts from here.
                     format: date-time
                     pattern: ^[0-9]{4}-[0-9]{2}-[0-9]{2}T[0-9]{2}:[0-9]{2}:[0-9]{2}([.,][0-9]+)?(Z|[+-]([01][0-9]|2[0-4]):([0-5][0-9]|60))$
                     type: string
                   startedBy:
-                    description: The user or requester that started the first clock.
+                    description: The user or requester that started the first timeout.
                     type: string
                 type: object
               cordoned:
-                description: Whether the node was cordoned at a call of this drain.
+                description: Whether the node was cordoned at an attempt of this drain.
                 type: boolean
               deferred:
-                description: Whether Usher has paused cluster-autoscaler's scale-down for this pod.
+                description: Whether Usher has disabled cluster-autoscaler's scale-down for this pod.
                 type: boolean
               expired:
                 description: Whether that limit has released the pod.
                 type: boolean
               lastCallTime:
-                description: The last recorded call. An open request and a paused scale-down count as calls. They are recorded
-                  at least every 5 minutes.
+                description: The last recorded eviction attempt. An open request and a disabled scale-down count as attempts.
+                  They are recorded at least every 5 minutes.
                 format: date-time
                 pattern: ^[0-9]{4}-[0-9]{2}-[0-9]{2}T[0-9]{2}:[0-9]{2}:[0-9]{2}([.,][0-9]+)?(Z|[+-]([01][0-9]|2[0-4]):([0-5][0-9]|60))$
                 type: string
               lastCaller:
-                description: The user who made the last recorded pods/eviction call.
+                description: The user who made the last recorded eviction attempt.
                 type: string
               limitTime:
                 description: When the policies stop holding the pod at the latest.
@@ -557,10 +558,14 @@ spec:
                 pattern: ^[0-9]{4}-[0-9]{2}-[0-9]{2}T[0-9]{2}:[0-9]{2}:[0-9]{2}([.,][0-9]+)?(Z|[+-]([01][0-9]|2[0-4]):([0-5][0-9]|60))$
                 type: string
               phase:
-                description: Waiting for a policy, Responding, Released, Abandoned or Gone.
+                description: 'Waiting: a policy holds the pod, or Usher would deny its replacement. Responding: the pod waits
+                  for its responders, or for its PDB before they start. It also has the EvictionRequest gate-POD_UID, whose
+                  intent is Withdrawn while it waits for the PDB. Released: Usher no longer delays the eviction, but if a
+                  PDB refuses it, a policy can hold the pod again. Abandoned: the drain has stopped, and atMost keeps counting.
+                  Gone: the pod is terminating, has finished or has been deleted.'
                 type: string
               probePassedTime:
-                description: When the pod last answered 200 while it had its workload's turn.
+                description: When until.httpGet last answered 200 while the pod was the next of its workload to go.
                 format: date-time
                 pattern: ^[0-9]{4}-[0-9]{2}-[0-9]{2}T[0-9]{2}:[0-9]{2}:[0-9]{2}([.,][0-9]+)?(Z|[+-]([01][0-9]|2[0-4]):([0-5][0-9]|60))$
                 type: string
@@ -577,12 +582,12 @@ spec:
                 description: What the controller has decided for keepAvailable.
                 properties:
                   last:
-                    description: Set if the pod goes last, because its eviction can take its workload down, or because it
-                      can return only to its node.
+                    description: Set if the pod is evicted last, because its eviction can take its workload down, or because
+                      it can return only to its node.
                     properties:
                       after:
                         description: The namespace and name of the held pod with the latest limit, or only its UID if it is
-                          in another namespace. It is empty while the drain's first calls arrive.
+                          in another namespace. It is empty while the drain's first evictions arrive.
                         type: string
                       limitTime:
                         description: When that wait ends at the latest.
@@ -594,24 +599,24 @@ spec:
                     description: The workload's kind and name.
                     type: string
                   problem:
-                    description: Why the pod has no turn. While this is set, turnTime allows no eviction.
+                    description: Why the workload cannot spare the pod. While this is set, turnTime allows no eviction.
                     type: string
                   protection:
                     description: Turns, Surge, PodDisruptionBudget or None. It is GoesLast while a pod that can return only
                       to its node waits for the other pods there.
                     type: string
                   ready:
-                    description: The workload's ready pods at that turn, or else the most during this wait. After a turn,
-                      the pod's place stays taken until there are this many again.
+                    description: The workload's ready pods at turnTime, or else the most during this wait. After turnTime,
+                      the pod counts as unavailable until there are this many again.
                     format: int32
                     type: integer
                   size:
-                    description: The workload's pods at that turn. After the eviction, the pod counts as unavailable until
+                    description: The workload's pods at turnTime. After the eviction, the pod counts as unavailable until
                       there are this many again, or as many as their owner wants.
                     format: int32
                     type: integer
                   turnTime:
-                    description: When the workload could last spare this pod. A turn lasts 10 seconds.
+                    description: When the workload could last spare this pod. That is valid for 10 seconds.
                     format: date-time
                     pattern: ^[0-9]{4}-[0-9]{2}-[0-9]{2}T[0-9]{2}:[0-9]{2}:[0-9]{2}([.,][0-9]+)?(Z|[+-]([01][0-9]|2[0-4]):([0-5][0-9]|60))$
                     type: string
@@ -1449,7 +1454,7 @@ spec:
                     properties:
                       httpGet:
                         description: Hold the pod until this endpoint on its own IP answers 200. The cluster's administrator
-                          must enable probes. Required.
+                          must set controller.waitProbes. Required.
                         properties:
                           path:
                             description: The path, such as /safe-to-evict, with an optional query. Defaults to /.

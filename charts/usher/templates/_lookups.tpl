@@ -46,7 +46,7 @@
 {{- if $.Release.IsUpgrade -}}
 {{- fail (printf "Usher is also installed as the release %q in the namespace %q, and a cluster can have only one. See docs/troubleshooting.md#usher-is-installed-twice." $name $namespace) -}}
 {{- end -}}
-{{- fail (printf "Usher is already installed as the release %[1]q in the namespace %[2]q, and a cluster can have only one. To take it over, use that name and namespace, and keep its values. In Flux, set releaseName: %[1]s, targetNamespace: %[2]s and storageNamespace: %[2]s. See docs/other-installations.md#change-the-installer. If you deleted that namespace, see docs/upgrade-and-uninstall.md#if-you-deleted-the-namespace-without-uninstalling." $name $namespace) -}}
+{{- fail (printf "Usher is already installed as the release %[1]q in the namespace %[2]q, and a cluster can have only one. To take it over, use that name and namespace, and keep its values. In Flux, set releaseName: %[1]s, targetNamespace: %[2]s and storageNamespace: %[2]s. See docs/upgrade-and-uninstall.md#change-the-installer. If you deleted that namespace, see docs/upgrade-and-uninstall.md#if-you-deleted-the-namespace-without-uninstalling." $name $namespace) -}}
 {{- end -}}
 {{- end -}}
 {{- end -}}

@@ -33,8 +33,8 @@ def _unmanaged_nodes(forecast: Forecast) -> list[Node]:
 def _leftover_annotations(forecast: Forecast) -> Iterator[Occurrence]:
     """A node keeps Usher's annotation, so cluster-autoscaler skips it.
 
-    Usher has paused the node's scale-down, and cannot end the pause: `controller.annotateHeldNodes`
-    is off, or the controller has no leader.
+    Usher has disabled the node's scale-down, and cannot enable it again:
+    `controller.annotateHeldNodes` is off, or the controller has no leader.
 
     Remedy: Remove the node's annotations `cluster-autoscaler.kubernetes.io/scale-down-disabled` and
     `usher.dev/scale-down-disabled`.
@@ -53,7 +53,7 @@ def _leftover_annotations(forecast: Forecast) -> Iterator[Occurrence]:
 def _leftover_taints(forecast: Forecast) -> Iterator[Occurrence]:
     """A node keeps Usher's taint, so the scheduler avoids it.
 
-    The taint is left from a paused scale-down. Nothing removes it while
+    The taint is left from a scale-down that Usher disabled. Nothing removes it while
     `controller.annotateHeldNodes` is off, or the controller has no leader.
 
     Remedy: Run `kubectl taint node NAME usher.dev/scale-down-paused-`.

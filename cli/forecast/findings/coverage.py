@@ -94,7 +94,7 @@ def _opted_out_namespaces(forecast: Forecast) -> Iterator[Occurrence]:
 def _stopping_nodes(forecast: Forecast) -> Iterator[Occurrence]:
     """A Talos node that drains itself stops after a denied eviction, so PDBs no longer protect.
 
-    Evictions are denied in covered namespaces while Usher is down.
+    Evictions are denied in namespaces with a policy or responders while Usher is down.
 
     Remedy: Let talosctl drain the nodes, or make sure that Usher answers first. If PDBs matter more
     than policies and responders, set the chart value `registration.gate.coverNamespaces=false`.

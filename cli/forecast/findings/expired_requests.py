@@ -22,7 +22,7 @@ def _expired_requests(forecast: Forecast) -> Iterator[Occurrence]:
 
     Remedy: Before you turn that controller on, withdraw all requests for the pod, the one with the
     earliest deadline last.
-    See docs/upstream-controller.md#before-you-turn-on-the-upstream-controller.
+    See docs/native-api.md#before-you-turn-on-the-upstream-controller.
     """
     state = forecast.state
     running = {(pod.key.namespace, pod.metadata.uid) for pod in forecast.pods if pod.is_active}

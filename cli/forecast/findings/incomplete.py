@@ -27,8 +27,8 @@ _TOPICS: Final = {
     "responderpolicies": "which pods a namespace's policy holds",
     "clusterresponderpolicies": "which pods a cluster-wide policy holds",
     "namespaces": "which namespaces the policies and webhooks select",
-    "mutatingwebhookconfigurations": "which namespaces the gate covers",
-    "validatingwebhookconfigurations": "which namespaces the gate covers",
+    "mutatingwebhookconfigurations": "which namespaces the gate selects",
+    "validatingwebhookconfigurations": "which namespaces the gate selects",
     "validatingadmissionpolicies": "what an admission policy denies",
     "validatingadmissionpolicybindings": "what an admission policy denies",
     "configmaps": "whether a surge was lost",
@@ -169,7 +169,7 @@ def _skipped_checks(forecast: Forecast) -> Iterator[Occurrence]:
             _REPORT,
             f"assumes that Kubernetes' own eviction controller is off ({state.upstream_doubt})",
             "check the flags of kube-controller-manager, or ask your provider "
-            "(docs/upstream-controller.md#leave-it-off)",
+            "(docs/native-api.md#kubernetes-own-eviction-controller)",
         )
     for each in forecast.evictions:
         if state.webhooks is not None and each.pod.key in state.context.unchecked_replacements:

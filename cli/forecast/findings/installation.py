@@ -69,7 +69,7 @@ def _missing_api(forecast: Forecast) -> Iterator[Occurrence]:
     installed, Kubernetes may serve another version of the group, which hides them.
 
     Remedy: Set the chart value `crds.enabled=true`.
-    See docs/migration-and-backup.md#migrate-from-crds-to-the-native-api.
+    See docs/native-api.md#migrate-from-crds-to-the-native-api.
     """
     if not forecast.state.is_api_served:
         yield Occurrence("The cluster", MISSING_API, f"set crds.enabled=true. {HIDDEN_CRDS}")
@@ -115,8 +115,8 @@ def _describe_outage(state: ClusterState) -> str:
     if state.outage_policies is not None and not any(p.denies for p in state.outage_policies):
         return "evictions skip the gate"
     return (
-        "evictions fail for held pods and in covered namespaces, and skip the gate elsewhere. "
-        f"{_WAY_OUT} (docs/outages.md#evict-pods-without-usher)"
+        "evictions fail for held pods and in namespaces with a policy or responders, and skip the "
+        f"gate elsewhere. {_WAY_OUT} (docs/outages.md#evict-pods-without-usher)"
     )
 
 
@@ -142,7 +142,7 @@ def _unregistered_gate(forecast: Forecast) -> Iterator[Occurrence]:
 
     Remedy: Apply the chart with `gate=hold`. If drains are not meant to wait, pass
     `--ignore gate-not-registered`.
-    See docs/gate.md#configuration.
+    See docs/concepts.md#the-gate.
     """
     if not forecast.state.is_registered(GATE_WEBHOOKS):
         message = "is not registered, so kubectl drain ignores all policies and responders"
@@ -192,7 +192,7 @@ def _other_mode(forecast: Forecast) -> Iterator[Occurrence]:
     Remedy: Set the chart values `gate=hold` and `audit=false`. The latter also enforces the guards,
     so on a shared cluster, see docs/guards.md#roll-out-the-guards first. If drains are not meant to
     wait, pass `--ignore gate-not-holding`.
-    See docs/gate.md#configuration.
+    See docs/concepts.md#the-gate.
     """
     if (mode := forecast.state.gate.mode) != "hold":
         message = f"is in mode {mode}, so it does not hold kubectl drain"
@@ -261,16 +261,18 @@ def _closed_gate(forecast: Forecast) -> Iterator[Occurrence]:
 def _standing_down(forecast: Forecast) -> Iterator[Occurrence]:
     """Kubernetes' own controller handles Evictions, without Usher's extensions.
 
-    Deadlines and TTLs do not apply, a pause stops no responder, and the evictor ignores slots.
+    Deadlines and TTLs do not apply, a pause stops no responder, and the evictor does not wait for
+    other pods' responders under the same PDB.
 
     Remedy: Turn off the feature gate `EvictionRequestAPI` on kube-controller-manager.
-    See docs/upstream-controller.md#what-changes-while-usher-stands-down.
+    See docs/native-api.md#what-changes-on-standby.
     """
     if (leadership := forecast.state.leadership) and leadership.stood_down:
         yield Occurrence(
             CONTROLLER,
-            "stands down for Kubernetes' own controller, so deadlines and TTLs do not apply, a "
-            "pause stops no responder, and the evictor ignores slots",
+            "is on standby for Kubernetes' own controller, so deadlines and TTLs do not apply, a "
+            "pause stops no responder, and the evictor does not wait for other pods' responders "
+            "under the same PDB",
             TURN_OFF_UPSTREAM,
         )
 

@@ -33,7 +33,7 @@ def _rejected_evictions(forecast: Forecast) -> Iterator[Occurrence]:
 
 @FINDINGS.note("object-quota")
 def _rejected_objects(forecast: Forecast) -> Iterator[Occurrence]:
-    """A ResourceQuota may stop `usher drain`, the clock of a hold, or surge.
+    """A ResourceQuota may stop `usher drain`, the `atMost` timeout of a hold, or surge.
 
     It leaves too little room for EvictionRequests, Evictions, EvictionHolds or surge's ConfigMap.
 

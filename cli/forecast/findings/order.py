@@ -29,13 +29,13 @@ FINDINGS: Final = Findings()
 
 @FINDINGS.problem("outdated-crd")
 def _outdated_crd(forecast: Forecast) -> Iterator[Occurrence]:
-    """The EvictionHold CRD is out of date, so no pod goes last under `keepAvailable`.
+    """The EvictionHold CRD is out of date, so no pod is evicted last under `keepAvailable`.
 
     Remedy: Apply the chart with `crds.enabled=true`, or apply the output of `usher crds`.
-    See docs/keep-available-reference.md#pods-that-go-last.
+    See docs/keep-available.md#pods-that-are-evicted-last.
     """
     if forecast.state.hold_storage.is_outdated:
-        message = "is out of date, so a pod that must go down does not go last"
+        message = "is out of date, so a pod that must go down is not evicted last"
         yield Occurrence("The CRD evictionholds.usher.dev", message, APPLY_CRDS)
 
 
@@ -43,11 +43,11 @@ def _outdated_crd(forecast: Forecast) -> Iterator[Occurrence]:
 def _kept_down(forecast: Forecast) -> Iterator[Occurrence]:
     """A pod that fits only one node stays down while Usher holds another pod there.
 
-    The report says why the pod does not go last.
+    The report says why the pod is not evicted last.
 
     Remedy: Select the pod with a `keepAvailable` policy. If one selects it already, cordon the
     node, and run `usher evict` for the held pods before you drain it.
-    See docs/keep-available-reference.md#when-an-outage-can-be-longer.
+    See docs/keep-available.md#when-an-outage-can-be-longer.
     """
     bound = node_bound_workloads(forecast.replicas, forecast.strandings)
     keys = {pod.key for workload in bound for pod in forecast.replicas[workload]}
@@ -75,7 +75,7 @@ def _last_places(forecast: Forecast) -> Iterator[Occurrence]:
     """A pod that must go down, or that fits only its node, waits for the held pods there.
 
     Remedy: None is needed. The wait keeps the outage short.
-    See docs/keep-available-reference.md#a-pod-that-must-go-down-goes-last.
+    See docs/keep-available.md#pods-that-are-evicted-last.
     """
     last = (each for each in forecast.evictions if each.result.wait.after)
     for each in sorted(last, key=lambda each: each.wait, reverse=True):
@@ -136,7 +136,7 @@ def _why_not_last(own: PodForecast, forecast: Forecast) -> tuple[str, str]:
         (
             not is_selected,
             "no keepAvailable policy selects it",
-            "select it with a policy that sets wait.keepAvailable, so that it goes last",
+            "select it with a policy that sets wait.keepAvailable, so that it is evicted last",
         ),
         (state.hold_storage.is_outdated, "the EvictionHold CRD is out of date", APPLY_CRDS),
     )

@@ -20,7 +20,7 @@ def _uncertain_replicas(forecast: Forecast) -> Iterator[Occurrence]:
     They count as one workload, so all replicas of one component may be evicted together.
 
     Remedy: Give each component that must stay up a PDB of its own.
-    See docs/keep-available-reference.md#which-pods-are-replicas.
+    See docs/keep-available.md#workloads-that-need-a-pdb.
     """
     evicted = {each.pod.workload_key for each in forecast.evictions}
     for workload in sorted(evicted & forecast.replicas.keys()):

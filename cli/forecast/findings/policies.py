@@ -29,8 +29,8 @@ _WARNINGS: Final = {
         f"Set the chart value `registration.pods.policies=true`, and recreate the pods {RESTARTS}.",
     ),
     "probes-off": (
-        "A policy waits for an HTTP probe, but probes are off, so its pods stay until `atMost`.",
-        "Read docs/security.md#probes-of-pods, and set `controller.waitProbes=true`.",
+        "A policy has `until.httpGet`, but that is off, so its pods stay until `atMost`.",
+        "Read docs/security.md#http-requests-to-pods, and set `controller.waitProbes=true`.",
     ),
     "surge-not-last": (
         "Surge removes the pod before another responder gets its turn.",

@@ -188,7 +188,7 @@ def _not_fail_closed(forecast: Forecast) -> Iterator[Occurrence]:
 
     Remedy: Label its namespace `usher.dev/fail-closed=true`. While Usher is down, that blocks every
     eviction in the namespace.
-    See docs/security.md#fail-closed.
+    See docs/outages.md#fail-closed.
     """
     state = forecast.state
     is_registered = any(each.name in CLOSED_WEBHOOKS for each in state.webhooks or ())
@@ -205,7 +205,7 @@ def _not_fail_closed(forecast: Forecast) -> Iterator[Occurrence]:
             CLOSED_WEBHOOKS, namespace, has_responders=bool(each.pod.responders)
         )
         if is_protected and not is_kept:
-            message = "is not covered by failClosed, so it is evicted while Usher is down"
+            message = "is not selected by failClosed, so it is evicted while Usher is down"
             yield Occurrence(each.subject, message, remedy)
 
 

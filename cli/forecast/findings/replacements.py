@@ -223,8 +223,8 @@ def _preempted(forecast: Forecast) -> Iterator[Occurrence]:
         remedy = "add a node before you drain, because Usher cannot delay a preemption"
         if is_part_of_usher(victim.metadata):
             message += (
-                ". If all of Usher's pods go, evictions fail in covered namespaces "
-                "(docs/outages.md)"
+                ". If all of Usher's pods go, evictions fail in namespaces with a policy or "
+                "responders (docs/outages.md)"
             )
             remedy = f"set the chart value priorityClassName=system-cluster-critical, or {remedy}"
         yield Occurrence(subject_of(victim), message, remedy)

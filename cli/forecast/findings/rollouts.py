@@ -24,7 +24,7 @@ def _unfinished_rollouts(forecast: Forecast) -> Iterator[Occurrence]:
     """A rollout can delete the only ready pod just as the drain evicts its successor.
 
     Remedy: Wait for the rollout to finish, or set `minReadySeconds: 15`.
-    See docs/keep-available-reference.md#broken-pods-and-rollouts.
+    See docs/keep-available.md#unavailable-pods-and-rollouts.
     """
     state = forecast.state
     patient = {

@@ -63,7 +63,7 @@ def _missing_replacements(forecast: Forecast) -> Iterator[Occurrence]:
     not recreate the claim, which can delete its data. If two pods can safely write to a volume
     without a claim, such as a `hostPath` for logs, add the label `usher.dev/surge: "true"` to the
     pod template (restarts the pods).
-    See docs/surge.md#when-surge-hands-over.
+    See docs/surge.md#when-surge-gives-up.
     """
     obstacles = forecast.surge_obstacles
     pods = [

@@ -12,7 +12,8 @@ from rules.model.policies import WAIT_RESPONDER
 from rules.rule_parts.mutation import ApiMode
 
 TURN_OFF_UPSTREAM: Final = (
-    "turn off Kubernetes' own eviction controller (docs/upstream-controller.md#leave-it-off)"
+    "turn off Kubernetes' own eviction controller "
+    "(docs/native-api.md#kubernetes-own-eviction-controller)"
 )
 """The remedy for every problem that the upstream controller causes."""
 

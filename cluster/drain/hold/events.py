@@ -37,7 +37,9 @@ class HoldEvents:
         message = f"The pod is no longer protected: Usher {decision.message}."
         if (clock := decision.expired_clock) and clock.start_time:
             starter = f" by {clock.started_by}" if clock.started_by else ""
-            message += f" The clock was started at {format_time(clock.start_time)}{starter}."
+            message += (
+                f" The atMost timeout was started at {format_time(clock.start_time)}{starter}."
+            )
         self._record(Event("EvictionWaitExpired", message, is_warning=True), objects)
 
     def wait_skipped(self, decision: WaitDecision, objects: Iterable[ObjectReference]) -> None:

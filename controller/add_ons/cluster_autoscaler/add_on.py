@@ -113,7 +113,9 @@ class AutoscalerAddOn(AddOn):
         self._marked.add(name)
         self._resumed.pop(name, None)
         if await self._nodes.mark(node):
-            _log.info("paused the scale-down", node=name, pods=[p.hold.spec.pod.name for p in pods])
+            _log.info(
+                "disabled the scale-down", node=name, pods=[p.hold.spec.pod.name for p in pods]
+            )
         return True
 
     async def _resume(self, node: Node) -> None:

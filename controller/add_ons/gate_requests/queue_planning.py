@@ -302,7 +302,7 @@ class _EvictionSlotAllocator:
         if offered is None:
             offered = self._now
             changes = {
-                BLOCKER_ANNOTATION: "a slot is free, but the caller has not retried",
+                BLOCKER_ANNOTATION: "the PDB has room, but the caller has not retried",
                 OFFER_ANNOTATION: format_time(offered),
             }
             yield GateRequestUpdate(QueueAction.OFFER, held.request, changes)

@@ -153,7 +153,11 @@ class GateQueueReconciler:
         try:
             fresh = await self._reader.read_fresh_facts(namespace, doubtful.values())
         except (ClusterFailure, DecodeError) as error:
-            _log.warning("cannot confirm a slot", namespace=namespace, error=str(error))
+            _log.warning(
+                "cannot confirm that the PDB allows a disruption",
+                namespace=namespace,
+                error=str(error),
+            )
             plan = await self._plan(namespace, requests)  # another namespace may have begun a surge
             unread = set(grants_to_confirm(plan.state, plan.updates))
         else:

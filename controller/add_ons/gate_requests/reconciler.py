@@ -160,7 +160,7 @@ def withdrawals_counter(registry: CollectorRegistry) -> Counter:
     counter = MetricFactory(registry, PREFIX).counter(
         "gate_evictions_withdrawn",
         "Requests withdrawn by the controller, by cause: silence (no retry), uncordoned, preempted "
-        "(another caller needed the slot), or refused (a PDB refused the unready pod).",
+        "(another caller waited for the same PDB), or refused (a PDB refused the unready pod).",
         "cause",
     )
     for cause in WithdrawalCause:

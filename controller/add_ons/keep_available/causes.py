@@ -87,7 +87,7 @@ def _scale_down_advice(workload: Key, holds: Sequence[EvictionHold], replicas: s
     records = " ".join(names[:_MAX_NAMED_RECORDS])
     return (
         "a scale-down may be the cause, but Usher cannot read the workload's size; "
-        "if it lacks no pod, free the place with: "
+        "if it lacks no pod, stop counting the evicted one with: "
         f"kubectl delete evictionhold -n {workload.namespace} {records}"
     )
 

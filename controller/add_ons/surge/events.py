@@ -54,5 +54,5 @@ def replicas_ownership_event(manager: str) -> Event:
 
 def no_replacement_event(trouble: ReplacementProblem) -> Event:
     """Return the Event for a pod that goes to the next responder without a replacement."""
-    message = f"Handing the pod to the next responder: {trouble.message}"
+    message = f"Giving up, so the pod goes to the next responder: {trouble.message}"
     return Event("NoReplacement", message, is_warning=True)

@@ -24,7 +24,7 @@ class SurgeMetrics:
         )
         self.given_up = new.counter(
             "surge_given_up",
-            "Pods that surge handed over to the next responder, by reason.",
+            "Pods for which surge gave up, by reason.",
             "reason",
         )
         for reason in FailureReason:

@@ -583,7 +583,7 @@ def _progress_message(
         outlook = (
             "and surge cannot help" if deployment.exclusive_volume else "so surge will try again"
         )
-        action = f"{refusal}, {outlook}" if turn.keeps_turn else "about to hand over"
+        action = f"{refusal}, {outlook}" if turn.keeps_turn else "about to give up"
         return f"{action}: {cause.message}"
     if phase in _PHASE_MESSAGES:
         return _PHASE_MESSAGES[phase]
@@ -591,7 +591,7 @@ def _progress_message(
         return _replacement_progress(surge, deployment)
     if deployment.rollout:
         return f"waiting for the rollout of its Deployment: {deployment.rollout}"
-    return f"waiting for its turn; pods before it: {ahead}"
+    return f"queued; pods before it: {ahead}"
 
 
 def _replacement_progress(surge: Surge, deployment: Deployment) -> str:

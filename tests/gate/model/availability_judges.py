@@ -21,7 +21,7 @@ SURGE_HANDOVER = 15
 """How long surge may take to notice its limit and undo its changes."""
 _LAST_READ = 0.5
 """How long before an eviction the gate's last read may have been answered."""
-_NO_ANSWER = "has not given the pod a turn"
+_NO_ANSWER = "has not allowed the pod to go yet"
 
 EARLY = "was released early"
 SKIPPED_TURN = "skipped its turn after a pause in which its workload had room"

@@ -1,4 +1,4 @@
-"""The seeds of ``make soak`` that meet a limit under "Wrong clocks" in docs/controller.md."""
+"""The seeds of ``make soak`` that meet a limit under "Wrong clocks" in docs/incidents.md."""
 
 from typing import NamedTuple
 

@@ -518,7 +518,7 @@ def test_passed_http_probe_releases_the_pod_for_a_few_seconds(world, tmp_path):
     put_policy(world, {"until": {"httpGet": {"port": "admin", "path": "/safe"}}})
     put_runner(world)
     with gated(tmp_path, world) as site:
-        assert "(probes are off" in denial(call(site))
+        assert "(until.httpGet is off" in denial(call(site))
         eventually(world.holds)
     (tmp_path / "on").mkdir()
     with gated(tmp_path / "on", world, policy=installed(probes=True)) as site:

@@ -8,9 +8,9 @@
       the pod, or records `NoReplacement`.
     EvictionWaitExpired: A policy's `atMost` has ended the hold.
     EvictionWaitSkipped: The pod is evicted although a policy's condition is unmet.
-    EvictionQueued: The pod's responders cannot start until its [PDB allows a disruption](gate.md#slots).
-    EvictionWithdrawn: The drain was [abandoned](gate.md#when-a-drain-is-given-up).
-    LeftUnprepared: The pod has [left unprepared](audit-trail.md#outcomes).
+    EvictionQueued: The pod's responders cannot start until its [PDB allows a disruption](responders.md#responders-and-pdbs).
+    EvictionWithdrawn: The drain was [abandoned](policies.md#when-a-drain-is-abandoned).
+    LeftUnprepared: The pod has [left unprepared](troubleshooting.md#which-pods-went-unprepared).
     ScaleDownDelayed: A policy makes [cluster-autoscaler's attempts](drain-tools.md#cluster-autoscaler) fail.
     EvictionGateError: The gate could not read or write an object.
     EvictionControllerError: The controller could not read or write an object.
@@ -23,14 +23,14 @@
     ResponderInterrupted: A responder sent no heartbeat in time, or the eviction ended before its turn did.
     ResponderNotRunning: A responder has written no report in the first 90 seconds of its turn.
     ResponderReportDenied: >-
-      Usher has [denied a responder's report](webhook.md#denied-reports). Dry runs, repeats and denials by
+      Usher has [denied a responder's report](responders.md#when-a-report-is-denied). Dry runs, repeats and denials by
       a CRD get no Event, and each replica records at most 30 a minute in a namespace.
     RespondersUnreadable: The pod's list of responders is invalid, so the gate skips them.
     RespondersNotChanged: >-
       An update would have changed a running pod's responders, so Usher
-      [kept the old list](webhook.md#changes-to-a-running-pods-responders).
+      [kept the old list](admission-webhook.md#mutations).
     RespondersSkipped: >-
-      [Kubernetes' own controller](upstream-controller.md#what-changes-while-usher-stands-down) has
+      [Kubernetes' own controller](native-api.md#what-changes-on-standby) has
       ignored the responders in the pod's annotation.
 - title: Evictions
   text: These Events are on the pod and on its Eviction.
@@ -47,12 +47,12 @@
     ReplacingPod: Surge has added a replica to replace the pod.
     ReplacementReady: The replacement is ready, so the old pod can go.
     NoReplacement: >-
-      Surge has [given up](surge.md#when-surge-hands-over), and the eviction goes on without a ready
+      Surge has [given up](surge.md#when-surge-gives-up), and the eviction goes on without a ready
       replacement. The message gives the cause.
     ReplacementKept: Surge keeps its extra pod while a policy or a PDB needs it.
     ReplacementExpired: The old pod was not evicted in time, so surge has removed its replacement.
     ReplicaKeptForRollout: >-
-      Surge keeps its extra replica [during a rollout](surge.md#rollouts), because a scale-down would
+      Surge keeps its extra replica [during a rollout](surge.md#limits), because a scale-down would
       delete a working pod.
     ReplicasOwnershipTaken: >-
       Surge has taken `spec.replicas` from [another field manager](surge.md#helm-and-gitops), whose

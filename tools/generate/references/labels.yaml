@@ -14,13 +14,13 @@
     usher.dev/fail-closed:
       - Label of a namespace
       - >-
-        With `registration.gate.failClosed`, `"true"` makes it [fail closed](security.md#fail-closed).
+        With `registration.gate.failClosed`, `"true"` makes it [fail closed](outages.md#fail-closed).
         `"false"` lets its evictions [go ahead while Usher is down](outages.md#evict-pods-without-usher), without protection.
     usher.dev/responders-unblock:
       - Annotation of a PDB
       - >-
         `"true"` lets one pod's responders start although
-        [the PDB allows no disruption](gate.md#a-pdb-that-allows-no-disruption).
+        [the PDB allows no disruption](responders.md#responders-and-pdbs).
     usher.dev/release:
       - Annotation of an EvictionHold
       - >-
@@ -37,7 +37,7 @@
       - Annotation of a pod or of its workload
       - >-
         A new value makes the workload's controller retry
-        [a denied replacement](keep-available-reference.md#a-replacement-that-is-denied) at once. Usher sets it too.
+        [a denied replacement](keep-available.md#a-replacement-that-is-denied) at once. Usher sets it too.
     ignore.usher.dev/RULE:
       - Annotation in a manifest
       - Makes `usher validate` [suppress a finding](validate-and-audit.md#suppress-a-finding).
@@ -57,7 +57,7 @@
     node-health.usher.dev/controller: [Requester, "[Node health](node-health.md)."]
     conformance.usher.dev/test: [Requester, "`usher conformance`."]
     probe.usher.dev/upstream:
-      [Requester, "Tests whether [Kubernetes' own controller](upstream-controller.md) runs."]
+      [Requester, "Tests whether [Kubernetes' own controller](native-api.md#kubernetes-own-eviction-controller) runs."]
 - title: What Usher writes on your objects
   text: Leave these alone, unless a page tells you to remove one.
   names:
@@ -70,7 +70,7 @@
     usher.dev/scale-down-disabled:
       - Annotation of a node
       - >-
-        Usher has [disabled the node's scale-down](drain-tools.md#pause-the-scale-down-of-held-nodes),
+        Usher has [disabled the node's scale-down](drain-tools.md#disable-the-scale-down-of-held-nodes),
         and may enable it again.
     usher.dev/scale-down-paused:
       - Taint of a node
@@ -83,7 +83,7 @@
       - The controller keeps failing to process the request. The message is the API server's.
     usher.dev/denied-report:
       - Annotation of an Eviction
-      - Why Usher has [denied a responder's report](webhook.md#denied-reports).
+      - Why Usher has [denied a responder's report](responders.md#when-a-report-is-denied).
 - title: What Usher writes on evictions
   text: Your own admission rules can see these on a request for `pods/eviction`.
   names:
@@ -132,7 +132,7 @@
     usher.dev/surge-failures: [Annotation of surge's ConfigMap, The surges that have failed in the last hour.]
     usher.dev/admission-settings: [Annotation of the validating webhook configuration, "The webhook's settings, as a configuration file."]
     usher.dev/denies: [Annotation of an admission policy on evictions, Whether the chart has set that policy to deny.]
-    usher.dev/no-pod: [Label key, "No pod has it. It makes the selector of [Usher's own policy](outages.md#covered-namespaces) select nothing."]
+    usher.dev/no-pod: [Label key, "No pod has it. It makes the selector of [Usher's own policy](outages.md#namespaces-with-a-policy-or-with-responders) select nothing."]
 - title: An older format of holds
   text: >-
     Usher no longer writes these on EvictionRequests. If a stored request has them, Usher moves them into

@@ -11,7 +11,7 @@
       The clock of a node that runs Usher differs from the API server's clock by more than 30 seconds. Fix
       the clock that is wrong. Until then, timestamps in logs, Events and certificates can be wrong. If the wrong
       clock is that of one of several API servers, drain no node until the clocks agree, because
-      [holds can end early or late](controller.md#wrong-clocks).
+      [holds can end early or late](incidents.md#wrong-clocks).
     UsherWatchStalled: |
       A watch of the webhook or the controller stopped delivering, or lagged by 30 seconds or more. Usher
       notices that within three minutes, and connects again. The warning in its log has the cause:
@@ -19,7 +19,7 @@
       | Error | What to do |
       |---|---|
       | `the API server may have lost etcd` | It failed a small read, or needed over 30 seconds. Check its load and its etcd, and see [what is unprotected](incidents.md#an-api-server-has-lost-etcd). |
-      | `etcd was restored` | Take the [steps after a restore](incidents.md#etcd-was-restored-from-a-backup). |
+      | `etcd was restored` | Take the [steps after a restore](backup.md#restore-etcd). |
       | Any other | If the alert recurs, look for an overloaded API server, or a proxy that buffers or cuts responses. |
 
       Usher cannot detect an API server that still reads from etcd while its own watch cache is stale.
@@ -34,7 +34,7 @@
     UsherWebhookOverloaded: |
       The webhook is turning requests away because too many are waiting. Raise the chart value `replicas`. If
       Usher's nodes are short of CPU, raise the CPU request in `webhook.resources`. Meanwhile, drains take longer,
-      but [pods stay protected](gate.md#overload). Do not turn on `autoscaling.enabled` now, because that first
+      but [pods stay protected](troubleshooting.md#why-is-a-drain-stuck). Do not turn on `autoscaling.enabled` now, because that first
       shrinks the webhook to one replica.
     UsherWebhookSlow: |
       The slowest 1% of requests take over 2.5 seconds for validation, or 1.5 seconds for mutations and the
@@ -46,12 +46,12 @@
 
       - For `start.gate.usher.dev`, an eviction did not reach the gate on the first attempt.
       - For `retry.gate.usher.dev`, the second attempt failed too. If the pod was held, or its namespace has
-        [a policy or responders](outages.md#covered-namespaces), `kubectl drain` may have exited with an error.
+        [a policy or responders](outages.md#namespaces-with-a-policy-or-with-responders), `kubectl drain` may have exited with an error.
       - For `gate.usher.dev`, the last attempt failed as well. A pod in any other namespace may have
-        been evicted without its protection. To prevent that, [fail closed](security.md#fail-closed).
+        been evicted without its protection. To prevent that, [fail closed](outages.md#fail-closed).
 
       If the alert fires only while many pods are evicted at once, see
-      [the gate's timeout](gate.md#the-gates-timeout). Otherwise, follow the advice for
+      [the gate's timeout](outages.md#if-usher-hangs). Otherwise, follow the advice for
       [UsherWebhookUnreachable](#usherwebhookunreachable).
     UsherWebhookUnreachable: |
       An API server could not call one of Usher's webhooks, and rejected the request because of
@@ -66,7 +66,7 @@
       `(other)` once the metric has reached its [limit of series](metrics.md#the-webhook). Dry runs do not count.
 
       1. Find the user and the object in the webhook's log, in the lines with the event `denied`. The namespace's team sees
-         the cause in the Events `FailedCreate` and [`ResponderReportDenied`](webhook.md#denied-reports):
+         the cause in the Events `FailedCreate` and [`ResponderReportDenied`](responders.md#when-a-report-is-denied):
 
          ```sh
          kubectl events -n NAMESPACE --types Warning
@@ -93,11 +93,11 @@
 
       Run `usher status -A` to see which responder the pod waits for.
     UsherPolicyHoldsLong: |
-      A policy holds a pod whose [`atMost` timeout](policies.md#the-clock) started more than six hours ago.
+      A policy holds a pod whose [`atMost` timeout](policies.md#when-atmost-restarts) started more than six hours ago.
       Run `usher status -A` to see the pod and its time limit. If the drain cannot wait, and the pod may lose
       its unfinished work, [release it](incidents.md#release-held-pods).
     UsherHoldWritesFail: |
-      Usher cannot store [EvictionHolds](gate.md#evictionholds). The `atMost` timeout of a pod without one does not
+      Usher cannot store [EvictionHolds](api.md#evictionhold). The `atMost` timeout of a pod without one does not
       start, so its hold has no time limit. `usher status` may not show such a hold.
 
       The drain tool's output and the pod's Event `EvictionGateError` name the cause. If `usher check` does
@@ -146,7 +146,7 @@
       | `policy-left-over` | An admission policy can deny evictions, although the gate's mode or the chart has turned it off. |
       | `policy-too-wide` | An admission policy matches evictions that the gate does not get, so [they can fail for good](outages.md#if-usher-is-healthy). |
 
-      This alert needs the [certificate agent](certificates.md#checks-of-the-webhook-configurations). With
+      This alert needs the [certificate agent](certificates.md#recover). With
       another `certificates.source`, run [the chart's test](install.md#the-chart) after each change to the
       installation.
     UsherCertificateAgentAbsent: |
@@ -168,7 +168,7 @@
       The controller has failed to list or watch a resource for ten minutes, so its cache may be
       out of date. Read the controller's log and its `/readyz`.
 
-      If they name a missing permission, grant it. [Evictions can wait](gate.md#when-a-read-fails) until then.
+      If they name a missing permission, grant it. [Evictions can wait](troubleshooting.md#why-is-a-drain-stuck) until then.
       If the permissions and the API server are fine, replace the pods with a rolling restart of the Deployment.
     UsherWorkFails: |
       The controller keeps failing to process an object. Its log names the object and the reason. If the
@@ -185,11 +185,11 @@
       The alert's label `reason` says what it waits for. Run `usher status -A` to find the pod. If long
       evictions are normal in a namespace, add that namespace to `metrics.prometheusRule.ignoredNamespaces`.
     UsherPodsUnprepared: |
-      A pod has [left unprepared](audit-trail.md#outcomes), so its work may be lost. The alert ends by itself after
+      A pod has [left unprepared](troubleshooting.md#which-pods-went-unprepared), so its work may be lost. The alert ends by itself after
       ten minutes.
 
       1. Find the pod and the reason in the alert's namespace. Events last an hour, and
-         [the log](audit-trail.md#which-pods-went-unprepared) has the same reason.
+         [the log](troubleshooting.md#which-pods-went-unprepared) has the same reason.
 
          ```sh
          kubectl get events -n NAMESPACE --field-selector reason=LeftUnprepared
@@ -203,7 +203,7 @@
          | A responder that gave up or timed out | Read that responder's log. |
          | A limit | Raise the policy's `atMost`, or find out [why the wait was so long](troubleshooting.md#why-is-a-drain-stuck). |
          | A deadline, or a release by hand | None, if the operator who ended the wait meant to. |
-         | A deletion | Find [who deleted the pod](audit-trail.md#what-the-trail-cannot-show). Usher holds only evictions. |
+         | A deletion | Find [who deleted the pod](troubleshooting.md#who-evicted-this-pod). Usher holds only evictions. |
          | An eviction | See [when a policy does not hold a pod](policies.md#when-a-policy-does-not-hold-a-pod). |
 
       Some CI systems delete a pod when its work is done, which counts as a deletion during the hold. Add such a namespace to

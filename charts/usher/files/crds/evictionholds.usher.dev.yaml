@@ -88,7 +88,12 @@ spec:
             properties:
               phase:
                 type: string
-                description: Waiting for a policy, Responding, Released, Abandoned or Gone.
+                description: 'Waiting: a policy holds the pod, or Usher would deny its replacement. Responding:
+                  the pod waits for its responders, or for its PDB before they start. It also has the
+                  EvictionRequest gate-POD_UID, whose intent is Withdrawn while it waits for the PDB.
+                  Released: Usher no longer delays the eviction, but if a PDB refuses it, a policy can
+                  hold the pod again. Abandoned: the drain has stopped, and atMost keeps counting. Gone:
+                  the pod is terminating, has finished or has been deleted.'
               reason:
                 type: string
                 description: Why the hold is in this phase.
@@ -108,21 +113,21 @@ spec:
                     type: string
                     format: date-time
                     pattern: ^[0-9]{4}-[0-9]{2}-[0-9]{2}T[0-9]{2}:[0-9]{2}:[0-9]{2}([.,][0-9]+)?(Z|[+-]([01][0-9]|2[0-4]):([0-5][0-9]|60))$
-                    description: When the first clock started. The administrator's cap counts from here.
+                    description: When the first timeout started. controller.waitLimit counts from here.
                   attemptTime:
                     type: string
                     format: date-time
                     pattern: ^[0-9]{4}-[0-9]{2}-[0-9]{2}T[0-9]{2}:[0-9]{2}:[0-9]{2}([.,][0-9]+)?(Z|[+-]([01][0-9]|2[0-4]):([0-5][0-9]|60))$
-                    description: When the current drain began. For probes and keepAvailable, the cap counts
-                      from here.
+                    description: When the current drain began. For until.httpGet and keepAvailable, controller.waitLimit
+                      counts from here.
                   startedBy:
                     type: string
-                    description: The user or requester that started the first clock.
+                    description: The user or requester that started the first timeout.
                   policies:
                     type: array
                     items:
                       type: object
-                      description: One policy's clock.
+                      description: One policy's atMost timeout.
                       required:
                       - startTime
                       properties:
@@ -145,8 +150,8 @@ spec:
                           type: string
                           format: date-time
                           pattern: ^[0-9]{4}-[0-9]{2}-[0-9]{2}T[0-9]{2}:[0-9]{2}:[0-9]{2}([.,][0-9]+)?(Z|[+-]([01][0-9]|2[0-4]):([0-5][0-9]|60))$
-                          description: Since when the condition has been met. A probe counts as met until
-                            it fails.
+                          description: Since when the condition has been met. until.httpGet counts as
+                            met until it fails.
                     x-kubernetes-list-type: atomic
                     description: When each policy's atMost starts, for each kind of condition that it
                       has.
@@ -154,31 +159,31 @@ spec:
                 type: string
                 format: date-time
                 pattern: ^[0-9]{4}-[0-9]{2}-[0-9]{2}T[0-9]{2}:[0-9]{2}:[0-9]{2}([.,][0-9]+)?(Z|[+-]([01][0-9]|2[0-4]):([0-5][0-9]|60))$
-                description: The last recorded call. An open request and a paused scale-down count as
-                  calls. They are recorded at least every 5 minutes.
+                description: The last recorded eviction attempt. An open request and a disabled scale-down
+                  count as attempts. They are recorded at least every 5 minutes.
               lastCaller:
                 type: string
-                description: The user who made the last recorded pods/eviction call.
+                description: The user who made the last recorded eviction attempt.
               callers:
                 type: object
                 additionalProperties:
                   type: string
                   format: date-time
                   pattern: ^[0-9]{4}-[0-9]{2}-[0-9]{2}T[0-9]{2}:[0-9]{2}:[0-9]{2}([.,][0-9]+)?(Z|[+-]([01][0-9]|2[0-4]):([0-5][0-9]|60))$
-                description: The last recorded call of each user, by a digest of the name. The key pause
-                  has the end of a paused scale-down.
+                description: The last recorded attempt of each user, by a digest of the name. The key
+                  pause has the time until which the node's scale-down was disabled.
               requested:
                 type: boolean
                 description: Whether an EvictionRequest stands for the caller, who need not retry.
               cordoned:
                 type: boolean
-                description: Whether the node was cordoned at a call of this drain.
+                description: Whether the node was cordoned at an attempt of this drain.
               autoscaler:
                 type: boolean
-                description: Whether cluster-autoscaler was draining the node at that call.
+                description: Whether cluster-autoscaler was draining the node at that attempt.
               deferred:
                 type: boolean
-                description: Whether Usher has paused cluster-autoscaler's scale-down for this pod.
+                description: Whether Usher has disabled cluster-autoscaler's scale-down for this pod.
               nodeNotReadyTime:
                 type: string
                 format: date-time
@@ -188,7 +193,8 @@ spec:
                 type: string
                 format: date-time
                 pattern: ^[0-9]{4}-[0-9]{2}-[0-9]{2}T[0-9]{2}:[0-9]{2}:[0-9]{2}([.,][0-9]+)?(Z|[+-]([01][0-9]|2[0-4]):([0-5][0-9]|60))$
-                description: When the pod last answered 200 while it had its workload's turn.
+                description: When until.httpGet last answered 200 while the pod was the next of its workload
+                  to go.
               probeProblem:
                 type: string
                 description: Why until.httpGet is not met.
@@ -207,30 +213,31 @@ spec:
                     type: string
                     format: date-time
                     pattern: ^[0-9]{4}-[0-9]{2}-[0-9]{2}T[0-9]{2}:[0-9]{2}:[0-9]{2}([.,][0-9]+)?(Z|[+-]([01][0-9]|2[0-4]):([0-5][0-9]|60))$
-                    description: When the workload could last spare this pod. A turn lasts 10 seconds.
+                    description: When the workload could last spare this pod. That is valid for 10 seconds.
                   size:
                     type: integer
                     format: int32
-                    description: The workload's pods at that turn. After the eviction, the pod counts
-                      as unavailable until there are this many again, or as many as their owner wants.
+                    description: The workload's pods at turnTime. After the eviction, the pod counts as
+                      unavailable until there are this many again, or as many as their owner wants.
                   problem:
                     type: string
-                    description: Why the pod has no turn. While this is set, turnTime allows no eviction.
+                    description: Why the workload cannot spare the pod. While this is set, turnTime allows
+                      no eviction.
                   ready:
                     type: integer
                     format: int32
-                    description: The workload's ready pods at that turn, or else the most during this
-                      wait. After a turn, the pod's place stays taken until there are this many again.
+                    description: The workload's ready pods at turnTime, or else the most during this wait.
+                      After turnTime, the pod counts as unavailable until there are this many again.
                   last:
                     type: object
-                    description: Set if the pod goes last, because its eviction can take its workload
+                    description: Set if the pod is evicted last, because its eviction can take its workload
                       down, or because it can return only to its node.
                     properties:
                       after:
                         type: string
                         description: The namespace and name of the held pod with the latest limit, or
                           only its UID if it is in another namespace. It is empty while the drain's first
-                          calls arrive.
+                          evictions arrive.
                       limitTime:
                         type: string
                         format: date-time

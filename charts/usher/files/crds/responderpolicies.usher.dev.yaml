@@ -283,7 +283,7 @@ spec:
                       httpGet:
                         type: object
                         description: Hold the pod until this endpoint on its own IP answers 200. The cluster's
-                          administrator must enable probes. Required.
+                          administrator must set controller.waitProbes. Required.
                         required:
                         - port
                         properties:

@@ -3,7 +3,7 @@
 That is a pod with responders, one that a policy's ``wait`` selects even if it is idle, and one that
 shares a PodDisruptionBudget with a pod whose responders may take it out of service.
 
-Kubernetes' own controller ignores the pause. While Usher stands down, ``usher drain`` and
+Kubernetes' own controller ignores the pause. While Usher is on standby, ``usher drain`` and
 ``usher evict`` therefore refuse a pod whose responders would start, or whose namespace the gate
 does not cover.
 

@@ -9,7 +9,7 @@ Remedy: Turn off Kubernetes' own eviction controller. Or recreate the pod with t
 Why: that evictor doubles its delay after each denied call, from 5 seconds up to 10 minutes.
 Source: pkg/controller/imperativeevictionresponder of Kubernetes 1.38.0-rc.0.
 Admitted: a held pod whose first responder is wait.usher.dev/policy
-Refused: a held pod without responders, while Usher stands down
+Refused: a held pod without responders, while Usher is on standby
 """
 
 from cli.forecast.preflight.check import (

@@ -4,10 +4,10 @@ The check names the pods that a policy or a responder can hold.
 
 Remedy: Unset that value, or turn off Kubernetes' own eviction controller.
 
-Why: deadlines are an extension of Usher's controller, which stands down.
-Source: pkg/controller/evictionrequest of Kubernetes 1.38.0-rc.0; docs/controller.md.
+Why: deadlines are an extension of Usher's controller, which is on standby.
+Source: pkg/controller/evictionrequest of Kubernetes 1.38.0-rc.0; docs/native-api.md.
 Admitted: a pod with a responder, without controller.evictionDeadline
-Refused: the same pod with controller.evictionDeadline, while Usher stands down
+Refused: the same pod with controller.evictionDeadline, while Usher is on standby
 """
 
 from datetime import timedelta

@@ -9,9 +9,9 @@ Remedy: Turn off Kubernetes' own eviction controller. Or recreate the pod with t
 
 Why: only Usher's controller adds ``wait.usher.dev/policy`` to an Eviction, and no wait applies once
 a responder has started.
-Source: pkg/controller/evictionrequest of Kubernetes 1.38.0-rc.0; docs/controller.md.
+Source: pkg/controller/evictionrequest of Kubernetes 1.38.0-rc.0; docs/native-api.md.
 Admitted: a held pod whose first responder is wait.usher.dev/policy
-Refused: a held pod with only a failover responder, while Usher stands down
+Refused: a held pod with only a failover responder, while Usher is on standby
 """
 
 from cli.forecast.preflight.check import (

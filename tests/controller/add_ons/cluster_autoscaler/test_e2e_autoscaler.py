@@ -87,7 +87,7 @@ class TestEnabled:
         assert pool.holds()["held"]["phase"] == "Waiting"
         status = shell(cluster, f"usher status -n {pool.namespace} -o json", tmp_path).stdout
         (shown,) = json.loads(status)["pods"]
-        assert "scale-down is paused" in json.dumps(shown["wait"])
+        assert "scale-down is disabled" in json.dumps(shown["wait"])
 
         pool.delete("pods", "held")
         pool.wait_for_annotations([])
@@ -109,7 +109,7 @@ class TestEnabled:
         autoscaler.run_until_attempt("stuck")
         assert autoscaler.removed == ["stuck"]
         (event,) = eventually(lambda: pool.events("EvictionWaitExpired"), "the expiry is reported")
-        assert f"The clock was started at {start} by admin." in event["message"]
+        assert f"The atMost timeout was started at {start} by admin." in event["message"]
 
     def test_canceled_scale_down_without_an_eviction_call_starts_no_clock(self, cluster):
         """The control's attempt shows that the controller has seen the earlier taint."""

@@ -253,7 +253,7 @@ def test_withdrawal_event_names_the_cause() -> None:
     assert "PodDisruptionBudget refuses" in refused
     assert silence == "The eviction was withdrawn: the caller has not retried for 20m."
     assert uncordoned == "The eviction was withdrawn: node node-1 was uncordoned."
-    assert preempted.endswith("another pod needs the slot.")
+    assert preempted.endswith("another pod waits for the same PDB.")
 
 
 def test_uncordon_by_cluster_autoscaler_does_not_withdraw_the_request() -> None:

@@ -165,7 +165,7 @@ def test_withdrawal_restores_the_replica_count_and_keeps_the_old_pods(shop: Shop
 
 
 def _waits_for_its_turn(eviction: Object) -> bool:
-    return "waiting for its turn; pods before it: 1" in str(eviction.get("status"))
+    return "queued; pods before it: 1" in str(eviction.get("status"))
 
 
 def test_withdrawal_just_after_the_scale_down_keeps_the_old_pod(shop: Shop) -> None:

@@ -36,7 +36,7 @@ def test_concurrent_replacements_are_limited_by_max_surge() -> None:
     world.ask("web-1", "web-2", "web-3")
     told = world.settle().progress
     assert world.replicas == 7
-    assert told["web-3"] == "waiting for its turn; pods before it: 2"
+    assert told["web-3"] == "queued; pods before it: 2"
     while world.turns:
         world.fill()
         world.make_ready()
@@ -50,13 +50,13 @@ def test_waiting_pod_counts_a_running_replacement_that_is_listed_after_it() -> N
     world.ask("web-2")
     world.settle()
     world.turns = {"web-1": world.now, "web-2": world.now}
-    assert world.settle().progress["web-1"] == "waiting for its turn; pods before it: 1"
+    assert world.settle().progress["web-1"] == "queued; pods before it: 1"
 
 
 def test_waiting_pod_does_not_count_a_held_pod() -> None:
     world = World(replicas=3, turn_facts={"web-1": {"hold": "a policy holds the pod"}})
     world.ask("web-1", "web-2", "web-3")
-    assert world.settle().progress["web-3"] == "waiting for its turn; pods before it: 1"
+    assert world.settle().progress["web-3"] == "queued; pods before it: 1"
 
 
 @pytest.mark.parametrize("number", [1, 5])
