@@ -59,7 +59,6 @@ nav:
       - File formats: file-formats.md
   - Development:
       - Contributing: contributing.md
-      - Testing: testing.md
       - Architecture: architecture.md
       - Promises: promises.md
       - Design decisions: decisions.md

@@ -21,6 +21,7 @@ _CODE_BLOCK = re.compile(r"^ *```.*?^ *```", re.DOTALL | re.MULTILINE)
 
 def _files() -> Iterator[Path]:
     yield from ROOT.glob("*.md")
+    yield from (ROOT / "tests/README.md", ROOT / "tests/compat/README.md")
     for folder in _FOLDERS.split():
         for path in (ROOT / folder).rglob("*"):
             if path.suffix in _SUFFIXES and path.is_file():

@@ -92,7 +92,7 @@ def test_documented_usher_flags_exist() -> None:
 def test_source_files_and_link_targets_exist() -> None:
     packages = "rules|drain|cluster|webhook|controller|certs|cli|sdk|tests|tools"
     named: set[Path] = set()
-    for path in [*ROOT.glob("*.md"), *(ROOT / "docs").rglob("*.md")]:
+    for path in [*ROOT.glob("*.md"), ROOT / "tests/README.md", *(ROOT / "docs").rglob("*.md")]:
         text = _text(path)
         named |= {ROOT / name for name in re.findall(rf"`((?:{packages})/[\w/.]*)`", text)}
         named |= {path.parent / name for name in re.findall(r"\]\(([\w./-]+)[#)]", text)}

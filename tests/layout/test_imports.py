@@ -72,7 +72,7 @@ def test_nothing_imports_a_test_module(files):
         for path, names in files.items()
         if (modules := imported_test_modules(names, path.parent))
     }
-    assert found == {}, "move what they share; see docs/testing.md#support-code"
+    assert found == {}, "move what they share; see tests/README.md#support-code"
 
 
 def test_no_module_forwards_another_with_a_star_import(files):

@@ -19,7 +19,7 @@ def _denied_cron_jobs(forecast: Forecast) -> Iterator[Occurrence]:
 
     Remedy: Correct the CronJob's pod template or the policy, or set the guard to `warn` in that
     namespace.
-    See docs/check.md#replacements-that-usher-denies.
+    See docs/guards.md#a-replacement-that-usher-would-deny.
     """
     if forecast.selection:
         return
