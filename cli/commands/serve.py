@@ -24,6 +24,10 @@ API server lookup or an internal error.
 /readyz succeeds once the server presents a valid certificate, has read the API server's time and
 has synced the gate's cache. Its test handshake may take 3 seconds, so set the probe's
 timeoutSeconds to 5.
+
+Without the chart, pass the controller's Lease as --lease. The gate tries only the default locations
+of that Lease, and otherwise misses a pause. Give both commands the same --gate, --surge and
+--pod-policies.
 """
 
 

@@ -13,7 +13,7 @@ from drain.objects.key import Key
 from rules.text.texts import printable
 from rules.text.times import add_duration
 
-_STOOD_DOWN: Final = "on standby: Kubernetes' own controller handles Evictions"
+_STOOD_DOWN: Final = "standing down: Kubernetes' own controller handles Evictions"
 
 
 class Leadership(NamedTuple):

@@ -78,7 +78,7 @@ class UpstreamDetector:
     def stand_down_reason(self) -> str | None:
         if self.state is not UpstreamState.ACTIVE:
             return None
-        return f"on standby: Kubernetes' own '{MANAGER}' handles Evictions"
+        return f"standing down: Kubernetes' own '{MANAGER}' handles Evictions"
 
     def check_eviction(self, eviction: Encoded) -> None:
         """Check a listed or watched Eviction for writes by the upstream controller."""

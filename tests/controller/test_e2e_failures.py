@@ -185,7 +185,7 @@ def test_forged_field_manager_stalls_no_eviction(cluster: Cluster, tmp_path: Pat
         users.call("PATCH", path + query, theirs, content_type=APPLY)
         users.report("pod-1-web-0", RESPONDER, completionTime=now_timestamp())
         users.wait_for_reason("evictionrequests", "drain", "PodDeleted")
-        assert not program.line("on standby")
+        assert not program.line("standing down")
 
 
 def test_finished_requests_and_orphaned_evictions_are_deleted_after_their_ttl(

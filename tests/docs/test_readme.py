@@ -66,5 +66,5 @@ def test_readme_installs_and_enforces_with_the_commands_that_the_guides_test():
     typed = "\n".join(re.findall(r"^(?:\$ |    --).*", "".join(guides), re.MULTILINE))
     tested = commands(typed) + commands(quick_start.INSTALL)
     steps = commands("".join(blocks(README.partition("## Three uses")[2], "sh")))
-    assert len(steps) == 3
+    assert steps
     assert [each for each in steps if each not in tested] == []

@@ -34,7 +34,7 @@ from tests.rules.case_requests import as_request
 
 QUOTA = Path(__file__).parents[2] / "examples" / "tenant-quota.yaml"
 MAX_CACHED_BYTES = 25 * 2**20
-"""What docs/performance.md says of the example quota."""
+"""What docs/security.md says of the example quota."""
 
 
 def errors_of(new: Object, old: Object | None = None) -> list[FieldError]:

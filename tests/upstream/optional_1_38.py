@@ -222,7 +222,7 @@ def test_migration_works_as_the_page_describes_it(tmp_path):
         assert (states(eviction)[FIRST], is_running(node, pod)) == ("Active", True)
         node.respond()
         node.wait_for_reason("evictionrequests", "drain", "PodDeleted")
-        assert not controller.line("on standby")
+        assert not controller.line("standing down")
         expected = "custom resource definition is terminating"
         assert [line for line in controller.errors() if expected not in str(line)] == []
 
@@ -250,7 +250,7 @@ def test_going_back_to_crds_resumes_a_running_eviction(tmp_path):
             assert "misplaced-responders" in usher(cluster, "check", "-o", "json").output
             node.respond()
             node.wait_for_reason("evictionrequests", "drain", "PodDeleted")
-            assert not controller.line("on standby")
+            assert not controller.line("standing down")
 
         spec = {key: pod["spec"][key] for key in ("containers", "evictionResponders")}
         created = node.call("POST", node.path("pods"), {"metadata": {"name": "new"}, "spec": spec})

@@ -242,7 +242,7 @@ def play(cluster, controller, *, has_upstream, is_paused):
 
 def _compare_check(cluster, subjects, *, has_upstream):
     report = usher(cluster, "check", "-o", "json").document
-    assert ("on standby" in report["installation"]["controller"]) == has_upstream
+    assert ("standing down" in report["installation"]["controller"]) == has_upstream
     outcomes = {each["namespace"]: each["outcome"] for each in report["workloads"]}
     for name, subject in subjects.items():
         row, findings = subject.row, (*report["problems"], *report["notes"])

@@ -25,7 +25,7 @@ def test_upstream_role_alone_changes_no_prediction_or_outcome(cluster, tmp_path)
         for is_paused in (False, True):
             play(cluster, controller, has_upstream=False, is_paused=is_paused)
         wait_for_state(cluster, "absent")
-        assert not controller.line("on standby")
+        assert not controller.line("standing down")
         eventually(lambda: cluster.api("GET", PROBE).ok, "the probe exists")
         assert "usher-upstream-probe" not in usher(cluster, "export", "-").output
 
@@ -47,7 +47,7 @@ def test_commands_read_from_the_lease_that_usher_has_yielded_to_the_upstream_con
             first = eventually(lambda: cluster.api("GET", PROBE).body["metadata"].get("uid"), "uid")
             assert findings(broken) & expected == expected
             assert expected - findings(fixed) == {"upstream-skips-wait"}
-            assert "on standby" in usher(cluster, "status").output
+            assert "standing down" in usher(cluster, "status").output
             for subject in (broken, fixed):
                 subject.check_preflight()
             flagged.start_usher_evict()

@@ -132,7 +132,7 @@ def test_controllers_deadline_is_shown_only_where_it_applies(has_upstream):
 
 @pytest.mark.parametrize("state", ["active", "absent", "unknown", "unchecked", "later", ""])
 def test_leader_is_shown_as_standing_down_only_if_the_upstream_controller_is_active(state):
-    assert ("on standby" in describe_leader(leadership(state), NOW)) == (state == "active")
+    assert ("standing down" in describe_leader(leadership(state), NOW)) == (state == "active")
 
 
 class Server:

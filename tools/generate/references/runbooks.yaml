@@ -47,7 +47,8 @@
       - For `start.gate.usher.dev`, an eviction did not reach the gate on the first attempt.
       - For `retry.gate.usher.dev`, the second attempt failed too. If the pod was held, or its namespace has
         [a policy or responders](outages.md#namespaces-with-a-policy-or-with-responders), `kubectl drain` may have exited with an error.
-      - For `gate.usher.dev`, the last attempt failed as well. A pod in any other namespace may have
+      - For `gate.usher.dev`, the last attempt failed as well. A pod that
+        [no admission policy protects](outages.md#which-evictions-fail) may have
         been evicted without its protection. To prevent that, [fail closed](outages.md#fail-closed).
 
       If the alert fires only while many pods are evicted at once, see
