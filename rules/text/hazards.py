@@ -43,7 +43,7 @@ _RELAXED_PDB: Final = Hazard(
     "Relaxing a PDB:",
     (IF_IT_MAY_LOSE_A_POD, IF_IT_MAY_GO_DOWN),
     "once the PDB allows it, a waiting drain evicts a pod, so the workload can go down or lose its "
-    "quorum. See docs/troubleshooting.md#relaxing-a-pdb.",
+    "quorum. See docs/concepts.md#relaxing-a-pdb.",
 )
 
 

@@ -14,7 +14,8 @@ from rules import FAMILIES
 from rules.model.lifecycle.reports import pair_responder_reports, responder_lists_match
 from rules.model.lifecycle.states import allowed_responder_states
 from tests.docs import quick_start
-from tests.examples.shell import ROOT, blocks, page
+from tests.docs.webhook_guide import transcript
+from tests.examples.shell import ROOT, blocks
 
 README = (ROOT / "README.md").read_text(encoding="utf-8")
 # The functions that decide for a family's rules, where those only word the denial.
@@ -62,9 +63,8 @@ def test_readme_installs_and_enforces_with_the_commands_that_the_guides_test():
         lines = text.replace("\\\n", "").splitlines()
         return [shlex.split(line.removeprefix("$ "), comments=True) for line in lines]
 
-    guides = blocks(page("admission-webhook.md"), "console")
-    typed = "\n".join(re.findall(r"^(?:\$ |    --).*", "".join(guides), re.MULTILINE))
-    tested = commands(typed) + commands(quick_start.INSTALL)
+    guide = [*transcript("Install"), *transcript("Enforce the guards")]
+    tested = commands("\n".join([*(command for command, _ in guide), quick_start.INSTALL]))
     steps = commands("".join(blocks(README.partition("## Three uses")[2], "sh")))
     assert steps
     assert [each for each in steps if each not in tested] == []

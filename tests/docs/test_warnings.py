@@ -21,8 +21,6 @@ def _steps(text):
 
 def _offenders(is_wrong):
     texts = {each.name: each.read_text(encoding="utf-8") for each in _GUIDES}
-    relaxing = Answer("troubleshooting.md", "Relaxing a PDB").text
-    texts["troubleshooting.md"] = texts["troubleshooting.md"].replace(relaxing, "")
     return [(name, step) for name, text in texts.items() for step in _steps(text) if is_wrong(step)]
 
 
@@ -90,7 +88,7 @@ def test_warning_precedes_its_step(page, heading, warning, step):
     ("page", "heading", "facts"),
     [
         ("concepts.md", "Changing a pod template", ["restarts the pods", "policy", "responder"]),
-        ("troubleshooting.md", "Relaxing a PDB", ["go down", "policy first", "AlwaysAllow"]),
+        ("concepts.md", "Relaxing a PDB", ["go down", "policy first", "AlwaysAllow"]),
         ("surge.md", "Opt out", ["the old and the new pod run at the same time", "corrupt"]),
     ],
 )

@@ -77,8 +77,9 @@ def test_neighbor_in_another_namespace_is_stored_and_shown_only_by_its_uid():
 def test_single_replica_is_held_past_its_own_time_limit_and_names_the_pod_it_waits_for():
     hold = last(ALONE)
     assert hold.status.reason == (
-        "ResponderPolicy keep holds the pod because StatefulSet/db goes down without it (it goes "
-        "last on its node, after pod shop/other); waiting until 2026-07-01T13:00:00Z at most"
+        "ResponderPolicy keep holds the pod because StatefulSet/db goes down without it (it is "
+        "evicted last on its node, after pod shop/other); "
+        "waiting until 2026-07-01T13:00:00Z at most"
     )
     assert decide_hold(hold, serving(), at(60) - SECOND).holds
     decision = decide_hold(hold, serving(), at(60))

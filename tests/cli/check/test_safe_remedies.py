@@ -29,7 +29,7 @@ RESTARTS = "(restarts the pods)"
 EXPLANATIONS = {
     "Restarting pods:": "docs/concepts.md#changing-a-pod-template",
     "Running twice:": "docs/surge.md#opt-out",
-    "Relaxing a PDB:": "docs/troubleshooting.md#relaxing-a-pdb",
+    "Relaxing a PDB:": "docs/concepts.md#relaxing-a-pdb",
 }
 FOR_ANY_WORKLOAD = {"Running twice:", "Relaxing a PDB:"}
 WAIT = {"atMost": "1h"}

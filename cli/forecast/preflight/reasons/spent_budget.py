@@ -8,7 +8,7 @@ an operator may lift is ``operator-budget`` instead.
 Remedy: Fix the workload's unready pods. If all are ready, the report says whether another replica,
 surge or a change to the PDB would help. Give a single replica a second pod only if it can run twice
 (docs/surge.md#opt-out). Relax the PDB only if the workload may lose a pod
-(docs/troubleshooting.md#relaxing-a-pdb). If a responder makes an only pod unready, its PDB also
+(docs/concepts.md#relaxing-a-pdb). If a responder makes an only pod unready, its PDB also
 needs ``unhealthyPodEvictionPolicy: AlwaysAllow``.
 
 Why: the API server rejects the eviction. A PDB that requires all of its pods blocks it
