@@ -7,7 +7,7 @@ from pathlib import Path
 from tests.controller.rights import PERMISSIONS, UPSTREAM_PROBE
 from tests.e2e.api import Object
 from tests.examples.manifests import rights
-from tests.examples.shell import ROOT, run_shell
+from tests.examples.shell import ROOT, page, run_shell
 from tests.needs import needs_program
 
 
@@ -23,6 +23,7 @@ def _rules(documents: Iterable[Object]) -> list[Object]:
 @needs_program("bash")
 def test_documented_plan_command_creates_an_eviction(tmp_path: Path) -> None:
     script = "usher plan examples/plan.jsonl"
+    assert script in page("commands.md")
     (tmp_path / "examples").symlink_to(ROOT / "examples")
     run = run_shell(script, tmp_path)
     assert run.returncode == 0, run.stderr
