@@ -56,7 +56,7 @@ class FeatureOptions(Options):
         bool | None,
         Option(
             "Whether the controller runs surge. If not, a policy with keepAvailable gets a "
-            "warning.  [default: unknown]",
+            "warning. Without either flag, it gets none.  [default: unknown]",
             "--surge/--no-surge",
             default=None,
         ),

@@ -44,7 +44,7 @@ common_options: Final = combine_options(
         is_eager=True,
         expose_value=False,
         callback=read_configuration,
-        help="YAML configuration file. Its keys are the long flags without dashes.",
+        help="YAML configuration file. Its keys are the long flags without the leading --.",
     ),
     click.option(
         "--log-format",

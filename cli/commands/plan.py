@@ -56,6 +56,6 @@ def command(options: PlanOptions) -> int:
     Each line of FILE is a snapshot: a time, the object to plan, and the cluster state. Prints one
     line for each: {"writes": [{"resource", "subresource", "name", "apply"}],
     "requeueAfterSeconds"}. Each write is a server-side apply document. The command needs no
-    cluster, and ignores policies.
+    cluster, and ignores responder policies.
     """
     return print_plans(Source(options.file), options.now or clock.now())

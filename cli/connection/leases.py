@@ -34,7 +34,8 @@ class LeaseOptions(Options):
         Key | None,
         Option(
             "The controller's Lease. If you may not list Leases in all namespaces, the command "
-            "tries usher-controller in its pod's namespace, usher-system and kube-system.  "
+            "tries usher-controller in usher-system and kube-system. In a pod, it first tries "
+            "that pod's namespace.  "
             "[default: that of the controller that runs]",
             type=KEY,
         ),

@@ -90,7 +90,7 @@ class SharedDrainOptions(LeaseOptions):
         bool,
         Option(
             "Let the requested evictions go on after the command stops, or after an uncordon. "
-            "Only pods that still queue for their PDB stay."
+            "Pods whose responders still wait for their PDB are not evicted."
         ),
     ] = False
     deadline: Annotated[

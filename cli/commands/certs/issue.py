@@ -21,7 +21,7 @@ class IssueOptions(SubjectNameOptions, LifetimeOptions, StorageOptions):
     "  usher certs issue --secret usher-system/usher-tls --service usher-system/usher \\\n"
     "    --validating usher --mutating usher\n\n"
     "Exit codes: 0 done, 2 bad usage, or a file cannot be written or read back, 3 the cluster is "
-    "unavailable, or something undoes each write.",
+    "unavailable, or another program reverts each write.",
 )
 def command(options: IssueOptions) -> None:
     """Issue a CA and a serving certificate.

@@ -54,7 +54,7 @@ class RotateOptions(LifetimeOptions, StorageOptions):
     "  usher certs rotate --secret usher-system/usher-tls --distrust-old --served localhost:9443\n"
     "  usher certs rotate --leaf --dir certs\n\n"
     "Exit codes: 0 done, 2 bad usage, or a file cannot be written or read back, 3 the cluster is "
-    "unavailable, or something undoes each write.",
+    "unavailable, or another program reverts each write.",
 )
 def command(options: RotateOptions) -> None:
     """Replace the CA and the serving certificate without downtime.
