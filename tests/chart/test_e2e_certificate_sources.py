@@ -126,7 +126,8 @@ def test_manual_changes_the_certificate_source_without_losing_a_pod(
         settle()
         release.upgrade({"registration.gate.failurePolicy": "Ignore"}, "--wait")
         settle()
-    assert set(evictions) <= {429, 500}
+    # While the gate is not trusted, an admission policy denies with 403, before its 500.
+    assert set(evictions) <= {403, 429, 500}
     assert authority.certificate not in release.bundles()[0]
 
 

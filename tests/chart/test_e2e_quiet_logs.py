@@ -1,4 +1,4 @@
-"""A healthy installation logs no warning and no error, in any container."""
+"""A healthy installation logs no warning and no error about itself, in any container."""
 
 import json
 import subprocess
@@ -46,7 +46,11 @@ def test_start_renewal_rotation_rollout_and_drain_log_no_warning(mode, topology,
         evict_under_a_pdb(cluster)
         lines = {container: log_lines(cluster, container) for container in CONTAINERS}
     assert all(lines.values())
-    assert [line for each in lines.values() for line in each if line["level"] != "info"] == []
+    warnings = [line for each in lines.values() for line in each if line["level"] != "info"]
+    # The policy's limit has cut this pod's work short, which its owner must learn.
+    assert [(each["event"], each.get("pod"), each.get("outcome")) for each in warnings] == [
+        ("pod left", "job-0", "unprepared")
+    ], warnings
 
 
 def log_lines(cluster, container):

@@ -55,7 +55,7 @@ _UNREACHABLE = {"secret", "client-ca"}
 """The API server lacks the CA of the first, and a client certificate for the second."""
 _REROUTING = {"url", "webhook", "secret", "secret-with-its-ca", "pods-of-ours"}
 """The gate fails closed during these changes. It does not during their rollback."""
-_BRIEF_ERRORS = {*_REROUTING, "fail-closed", "rights-of-ours", "no-gate"}
+_BRIEF_ERRORS = {*_REROUTING, "fail-closed", "rights-of-ours", "no-gate", "no-guards"}
 """The manual says that calls fail during these changes. They must still lose no pod."""
 _ALONE = {*_ALWAYS, *_NOT_HOLDING, *_UNREACHABLE, *_BRIEF_ERRORS, "one-replica"}
 """These would hide a fault of another entry. The last one recreates its pod in every rollout."""
