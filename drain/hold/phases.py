@@ -314,7 +314,7 @@ def _with_caller(hold: EvictionHold, caller: str, now: datetime) -> EvictionHold
 def _reason(status: HoldStatus, decision: WaitDecision) -> str:
     if status.phase == Phase.RESPONDING:
         return RESPONDING_REASON
-    pause = "cluster-autoscaler's scale-down is disabled: " if status.deferred else ""
+    pause = "cluster-autoscaler's scale-down is paused: " if status.deferred else ""
     return truncate_keeping_limit(pause + decision.message, MAX_TEXT)
 
 

@@ -194,7 +194,7 @@ def test_docs_explain_a_node_that_stays(scene, terminal):
     scene.hold("backup", lambda status: status.get("autoscaler"))
     output = terminal.run(show_status, node=node)
     answer.assert_explains(line_with(output, "/runner "), "held by a policy")
-    assert "scale-down is disabled" not in output, "the runner needs the autoscaler's next attempt"
+    assert "scale-down is paused" not in output, "the runner needs the autoscaler's next attempt"
     task = owner("batch.example.com/v1", "Task", "single")
     scene.add_pod("single", task, app="single")
     scene.add_closed_pdb("single", {"app": "single"}, task)
@@ -205,7 +205,7 @@ def test_docs_explain_a_node_that_stays(scene, terminal):
     scene.hold("backup", lambda status: status.get("deferred"))
     output = terminal.run(show_status, node=node)
     answer.assert_explains(
-        line_with(output, "/backup "), "held by a policy", "scale-down is disabled"
+        line_with(output, "/backup "), "held by a policy", "scale-down is paused"
     )
     answer.assert_explains(
         terminal.run(show_annotations, node=node),

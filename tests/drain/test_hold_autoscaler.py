@@ -177,7 +177,7 @@ def test_scale_down_pause_taint_stays_until_the_autoscaler_taints_the_node_again
 def test_hold_stays_waiting_without_eviction_calls_while_the_scale_down_is_paused():
     hold = paused(LONG_JOB, 300)
     assert (hold.status.phase, hold.status.limit_time) == ("Waiting", at(540))
-    assert hold.status.reason.startswith("cluster-autoscaler's scale-down is disabled: Responder")
+    assert hold.status.reason.startswith("cluster-autoscaler's scale-down is paused: Responder")
     assert hold.status.last_caller == "autoscaler"
     assert record_pause(hold, LONG_JOB, at(304)) is hold
 

@@ -30,7 +30,7 @@ class Autoscaler:
 
     @property
     def period(self):
-        """The longest time between two calls for a pod, unless the scale-down is disabled."""
+        """The longest time between two calls for a pod, unless the scale-down is paused."""
         return RETRY + SCAN + self.unneeded + SCAN + DELAY_AFTER_TAINT
 
     async def drain(self, world, node, evict):

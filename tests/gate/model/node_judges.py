@@ -184,7 +184,7 @@ class NodeJudge(Judge):
         self.check(not (is_held and all(is_held)), time, "the scale-down was not paused")
 
     def status(self, time, wait):
-        says_paused = wait and "scale-down is disabled" in wait["message"]
+        says_paused = wait and "scale-down is paused" in wait["message"]
         may_be_paused = self.is_paused or time - self.resumed <= PAUSE_CHECK + self.delay
         self.check(may_be_paused or not says_paused, time, "status shows a pause that has ended")
 

@@ -87,7 +87,7 @@ class TestEnabled:
         assert pool.holds()["held"]["phase"] == "Waiting"
         status = shell(cluster, f"usher status -n {pool.namespace} -o json", tmp_path).stdout
         (shown,) = json.loads(status)["pods"]
-        assert "scale-down is disabled" in json.dumps(shown["wait"])
+        assert "scale-down is paused" in json.dumps(shown["wait"])
 
         pool.delete("pods", "held")
         pool.wait_for_annotations([])
