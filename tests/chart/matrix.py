@@ -268,7 +268,7 @@ MATRIX: Final[dict[str, Values]] = {
         "securityContext": {"privileged": False},
         "extraEnv": [{"name": "TZ", "value": "UTC"}],
         "extraVolumes": [{"name": "tmp", "emptyDir": {}}],
-        "extraVolumeMounts": [{"name": "tmp", "mountPath": "/tmp"}],
+        "extraVolumeMounts": [{"name": "tmp", "mountPath": "/scratch"}],
         "extraObjects": [
             {
                 "apiVersion": "v1",
