@@ -169,14 +169,23 @@ class LeaderElector:
         if held is None:
             return
         self._on_change(False)  # noqa: FBT003 - see acquire
-        lease = self._updated_lease(held, released=True)
         try:
             with reserved_connection():
-                await self._in_time(self.cluster.replace(LEASES, self.key, lease))
+                try:
+                    await self._write_release(held)
+                except Conflict:
+                    # The API server may have stored a renewal that the shutdown cancelled.
+                    if (current := await self._reread_own_lease()) is None:
+                        raise
+                    await self._write_release(current)
         except ClusterFailure as failure:
             _log.warning("cannot release the Lease; it will expire", error=str(failure))
         else:
             _log.info("lease released", lease=self.key.name)
+
+    async def _write_release(self, held: Document) -> None:
+        lease = self._updated_lease(held, released=True)
+        await self._in_time(self.cluster.replace(LEASES, self.key, lease))
 
     async def _try_lease_update(self, step: Callable[[], Any]) -> bool:
         """Run ``step`` and return whether it acquired or renewed the Lease in time."""

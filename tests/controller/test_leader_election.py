@@ -184,6 +184,42 @@ async def test_released_lease_can_be_acquired_at_once(clock: Clock) -> None:
     assert clock.now == began
 
 
+async def test_lease_is_released_after_a_renewal_whose_response_was_lost(clock: Clock) -> None:
+    leases, told = Leases(), []
+    first = elector(leases, "first", told, "saved up")
+    await first.acquire()
+    assert leases.stored is not None
+    leases.put(claimed_lease(leases.stored, "first", ElectionTimings(), NOW))
+    await first.release()
+    began = clock.now
+    second = elector(leases, "second", told)
+    await second.acquire()
+    assert (clock.now, second.inherited) == (began, "saved up")
+
+
+async def test_release_keeps_a_pause_that_the_leader_has_not_seen(clock: Clock) -> None:
+    leases, told = Leases(), []
+    first = elector(leases, "first", told)
+    await first.acquire()
+    assert leases.stored is not None
+    leases.put(with_annotation(leases.stored, PAUSED, "incident"))
+    await first.release()
+    began = clock.now
+    second = elector(leases, "second", told)
+    await second.acquire()
+    assert (clock.now, second.pause) == (began, Pause("incident", None))
+
+
+async def test_release_leaves_the_lease_of_another_holder_unchanged(clock: Clock) -> None:
+    leases, told = Leases(), []
+    first = elector(leases, "first", told)
+    await first.acquire()
+    assert leases.stored is not None
+    taken = leases.put(claimed_lease(leases.stored, "second", ElectionTimings(), NOW))
+    await first.release()
+    assert leases.stored == taken
+
+
 async def test_conflict_with_another_holder_ends_leadership(clock: Clock) -> None:
     leases, told = Leases(), []
     first = elector(leases, "first", told)
