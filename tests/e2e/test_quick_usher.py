@@ -4,6 +4,7 @@ import os
 import signal
 import subprocess
 import sys
+from contextlib import suppress
 
 import pytest
 
@@ -48,9 +49,17 @@ def test_signal_ends_the_command(tmp_path, number, code):
         subprocess.Popen([*usher_command(), "validate", manifest]) as process,
         manifest.open("wb", buffering=0) as pipe,  # returns once the command reads
     ):
-        process.send_signal(number)
-        assert process.wait() == code
+        assert signal_until_exit(process, number) == code
         eventually(lambda: is_broken(pipe), "the command has ended")
+
+
+def signal_until_exit(process, number):
+    """Python handles a signal that arrives just before a blocking read only after that read."""
+    for _ in range(3):
+        process.send_signal(number)
+        with suppress(subprocess.TimeoutExpired):
+            return process.wait(timeout=10)
+    return process.wait()
 
 
 def is_broken(pipe):
