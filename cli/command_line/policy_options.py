@@ -84,8 +84,9 @@ class PolicyOptions(Options):
     audit_only: Annotated[
         bool,
         Option(
-            "Admit everything, even invalid objects, and only record denials in logs, metrics and "
-            "audit annotations. Unlike this flag, the chart's audit=true denies invalid objects."
+            "Admit everything, even invalid objects. The webhook only records denials in logs, "
+            "metrics and audit annotations; validate and audit report them as notes. Unlike this "
+            "flag, the chart's audit=true denies invalid objects."
         ),
     ] = False
     response_budget: Annotated[
