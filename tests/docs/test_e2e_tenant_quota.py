@@ -27,14 +27,25 @@ def policy(number):
     }
 
 
+def policies_path(node):
+    return f"/apis/usher.dev/v1alpha1/namespaces/{node.namespace}/responderpolicies"
+
+
 def create_policy(node, number):
-    path = f"/apis/usher.dev/v1alpha1/namespaces/{node.namespace}/responderpolicies"
-    return node.cluster.api("POST", path, policy(number))
+    return node.cluster.api("POST", policies_path(node), policy(number))
 
 
 def test_quota_stops_one_tenant_counts_each_kind_and_lets_a_drain_end(node, tmp_path):
     def used():
         return node.get("resourcequotas", "usher").get("status", {}).get("used", {})
+
+    def first_policy_is_counted():
+        """The API server ignores a quota until its own cache has the quota's status."""
+        assert create_policy(node, 0).code == 201
+        if used()[POLICIES] == "1":
+            return True
+        node.call("DELETE", f"{policies_path(node)}/policy-0")
+        return False
 
     assert "examples/tenant-quota.yaml" in page("security.md")
     node.cluster.plane.stop_controller_manager()
@@ -42,9 +53,13 @@ def test_quota_stops_one_tenant_counts_each_kind_and_lets_a_drain_end(node, tmp_
     node.call("POST", node.path("resourcequotas"), QUOTA)
     entries = QUOTA["spec"]["hard"]
     eventually(lambda: used() == dict.fromkeys(entries, "0"), "each entry names a kind")
+    # The API server counts from here on. A recount by the controller would miss an object that
+    # is admitted but not yet in the controller's cache, and the quota would admit one more.
+    node.cluster.plane.stop_controller_manager()
+    eventually(first_policy_is_counted, "the quota applies")
 
     allowed = int(entries[POLICIES])
-    assert [create_policy(node, number).code for number in range(allowed)] == [201] * allowed
+    assert {create_policy(node, number).code for number in range(1, allowed)} == {201}
     assert "exceeded quota: usher" in create_policy(node, allowed).message
     assert create_policy(Node(node.cluster), allowed).code == 201
 
