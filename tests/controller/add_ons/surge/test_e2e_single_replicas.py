@@ -1,5 +1,7 @@
 """Surge does no harm to the single replicas that ``keepAvailable`` gives it without being asked."""
 
+import time
+
 import pytest
 
 from controller.add_ons.surge.scale_up_delay import SCALE_UP_DELAY
@@ -156,6 +158,8 @@ def test_replacement_that_is_still_starting_is_kept_when_surge_gives_up(
     drain = tool(shop, tmp_path)
     replacement = shop.wait_for_replacement()
     if cause == "crash":
+        # A creationTimestamp has whole seconds, and the ReplicaSet's next pod must be younger.
+        time.sleep(1)
         shop.crash()
     drain.wait()
     shop.wait_until_undone()
