@@ -147,13 +147,13 @@ TENANT_SWEEP := tests/tenant_sweep
 test-models: test-tenant-sweep test-sweep hold-models ## The two sweeps and the hold models
 
 test-sweep: setup ## Replay short scenes while each kind of API request fails
-	PYTHONHASHSEED=0 $(BIN)/pytest $(SWEEP)
+	PYTHONHASHSEED=0 $(BIN)/pytest -n 2 --dist worksteal $(SWEEP)
 
 test-tenant-sweep: setup ## Store odd, large and many objects, and check on another namespace
 	PYTHONHASHSEED=0 $(BIN)/pytest -m "not e2e" $(TENANT_SWEEP)
 
 hold-models: setup ## Random drains, compared with models of a hold
-	PYTHONHASHSEED=0 $(BIN)/pytest $(HOLD_MODELS)
+	PYTHONHASHSEED=0 $(BIN)/pytest -n 2 --dist worksteal $(HOLD_MODELS)
 
 slow-tests: setup ## The slow tests that need no cluster
 	$(DEFAULT_RUN) PYTHONHASHSEED=0 $(BIN)/pytest -n 2 --dist loadfile --ignore $(HOLD_MODELS) \
