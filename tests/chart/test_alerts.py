@@ -429,6 +429,7 @@ def write_bundles(metrics, minutes, writes, restarts=()):
         metrics.set(BUNDLE_WRITES, agent, total)
 
 
+@pytest.mark.exhaustive
 @pytest.mark.parametrize("restarts", [(), (20, 26, 50)], ids=["steady", "restarting"])
 @pytest.mark.parametrize(
     ("period", "writes", "fires_after"),
@@ -448,6 +449,7 @@ def test_alert_for_an_overwritten_ca_bundle_ends_after_the_last_repair():
     assert (metrics.fired(), metrics.firing()) == ({"UsherCaBundleOutOfSync"}, set())
 
 
+@pytest.mark.exhaustive
 @pytest.mark.parametrize(
     ("rollouts", "ca_changes"),
     [

@@ -101,6 +101,7 @@ def _monitor(cluster, checks=_CONFIRMATIONS, user=f"system:serviceaccount:{NAMES
             "gate-wrong-secret",
             "secret",
             id="other-secret",
+            marks=pytest.mark.exhaustive,
         ),
         pytest.param(
             ("delete", "validatingadmissionpolicybinding/usher-gate-policies"),

@@ -199,6 +199,7 @@ def test_without_coverage_only_held_pods_stay(release):
     release.upgrade({"registration.gate.coverNamespaces": True})
 
 
+@pytest.mark.exhaustive
 def test_emergency_steps_and_modes_that_hold_no_pod_let_evictions_pass(release):
     pods = _with_pod(release, "modes", WAIT)
     pods.wait_for("job", 403)
@@ -240,6 +241,7 @@ def test_gates_selectors_exempt_calls_but_a_condition_that_fails_does_not(releas
     upgrade()
 
 
+@pytest.mark.exhaustive
 def test_coverage_starts_with_an_upgrade_outlives_a_rollback_and_ends_with_the_release(release):
     pods = _with_pod(release, "upgraded", WAIT)
     pods.wait_for("job", 403)

@@ -16,7 +16,7 @@ from tests.chart.shared_release import SMALL
 from tests.e2e.waiting import eventually
 from tools.controlplane import Mode
 
-pytestmark = pytest.mark.e2e
+pytestmark = [pytest.mark.e2e, pytest.mark.exhaustive]
 
 _EXPLICIT = "s3cret" * 6
 

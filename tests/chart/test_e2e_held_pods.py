@@ -177,6 +177,7 @@ def _drain_idle_pods(pods):
     return code, errors
 
 
+@pytest.mark.exhaustive
 def test_held_pods_stay_while_replicas_hang_or_stop(cluster, release, values):
     scene, pods = _install_and_fail(release, values, "shop")
     _scale(cluster, 1)
@@ -222,7 +223,7 @@ def released_source(chart):
 
 
 def _from_each_release_since(first):
-    """The default run takes only the last release."""
+    """The cases of older releases than the last one run only before a release."""
     *older, last = RELEASED[RELEASED.index(first) :]
     before_a_release = [pytest.mark.exhaustive, pytest.mark.old_upgrade]
     charts = [*(pytest.param(each, marks=before_a_release) for each in older), last]
@@ -500,6 +501,7 @@ class _Replicas(Pods):
         }
 
 
+@pytest.mark.exhaustive
 @_from_each_release_since(CHART_A20CA2D8)
 def test_upgrade_during_a_drain_ends_no_keep_available_hold_early(
     cluster, release, values, chart, released_source

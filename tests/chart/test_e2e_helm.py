@@ -68,6 +68,7 @@ def _bundles(release: Release) -> dict[str, str]:
     return {name: hook["clientConfig"]["caBundle"] for name, hook in release.webhooks().items()}
 
 
+@pytest.mark.exhaustive
 def test_audit_install_denies_nothing_until_audit_is_turned_off(release: Release) -> None:
     """The API server calls the webhook by URL, as in clusters where it cannot reach Services."""
     cluster = release.cluster

@@ -63,7 +63,9 @@ def _set_bundle(release, configuration, authority):
     ("values", "answers"),
     [
         pytest.param({}, 2, id="defaults"),
-        pytest.param({"gate": "off", "audit": True}, 1, id="audit-without-gate"),
+        pytest.param(
+            {"gate": "off", "audit": True}, 1, id="audit-without-gate", marks=pytest.mark.exhaustive
+        ),
         pytest.param(
             {"audit": True, "webhook.extraArgs": ["--audit-only"]},
             2,

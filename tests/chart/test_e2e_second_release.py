@@ -58,6 +58,7 @@ def test_second_release_is_refused_with_the_names_of_the_first(installer, has_ur
         assert len(cluster.call("GET", "/apis/apps/v1/deployments")["items"]) == 1
 
 
+@pytest.mark.exhaustive
 def test_upgrade_is_refused_beside_another_release_but_not_for_a_changed_label(tmp_path):
     with ControlPlane(Mode.CRD_1_34, hardened=True, extra_arguments=NO_DIALING) as plane:
         cluster = Cluster(plane, tmp_path)

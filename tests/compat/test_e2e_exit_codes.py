@@ -18,7 +18,7 @@ from tests.e2e.waiting import eventually
 from tests.gate.scene import FIRST
 from tools import ROOT
 
-pytestmark = pytest.mark.e2e
+pytestmark = [pytest.mark.e2e, pytest.mark.exhaustive]
 
 DIFFERENCES: list[Difference] = []
 

@@ -74,6 +74,7 @@ def assert_only_a_cluster_policy_may_add_any_responder(cluster):
     assert response(cluster, claiming) == "a denial"
 
 
+@pytest.mark.exhaustive
 def test_table_goes_from_an_audit_to_denials_with_an_exempt_namespace(cluster, release, tmp_path):
     terminal = Terminal(cluster, tmp_path)
     (table,) = (each for each in blocks(page("guards.md"), "yaml") if "# responders.yaml" in each)

@@ -55,8 +55,14 @@ def wait_limits(terminal):
     return set(re.findall(r"--wait-limit=(\w+)", spec))
 
 
-@pytest.mark.parametrize("upgrader", HELM_VERSIONS)
-@pytest.mark.parametrize("installer", HELM_VERSIONS)
+HELMS = [
+    pytest.param(each, marks=() if each == "helm" else pytest.mark.exhaustive)
+    for each in HELM_VERSIONS
+]
+
+
+@pytest.mark.parametrize("upgrader", HELMS)
+@pytest.mark.parametrize("installer", HELMS)
 def test_waits_can_be_switched_off_and_on_after_changes_by_flux_and_kubectl(
     terminal, installer, upgrader
 ):

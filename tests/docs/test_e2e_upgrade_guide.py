@@ -192,6 +192,7 @@ def test_guide_keeps_a_single_replica_up_and_needs_force_for_a_bare_pod(pool, gu
     assert pool.pods("debug") == []
 
 
+@pytest.mark.exhaustive
 def test_guide_empties_a_pool_with_a_primary_a_job_and_hard_spread(pool, guide):
     old = [pool.add_node(pool="old") for _ in range(3)]
     one_per_node(pool, "web")

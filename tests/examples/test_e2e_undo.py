@@ -93,7 +93,9 @@ def ready_responder(database, *hooks):
         print(process.tail())
 
 
-@pytest.mark.parametrize("bind_role", [bind_chart_role, bind_example_role])
+@pytest.mark.parametrize(
+    "bind_role", [bind_chart_role, pytest.param(bind_example_role, marks=pytest.mark.exhaustive)]
+)
 def test_both_hooks_run_after_a_deleted_request_and_after_a_missed_deadline(database, bind_role):
     bind_role(database)
     with ready_responder(database, *HOOKS) as log:

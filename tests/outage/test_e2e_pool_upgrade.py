@@ -22,7 +22,7 @@ from tests.outage.history import app_of, recording
 from tests.outage.pool import BROKEN, HEALTHY, OldPool
 from tools.generate.rendering import NAMESPACE
 
-pytestmark = pytest.mark.e2e
+pytestmark = [pytest.mark.e2e, pytest.mark.exhaustive]
 
 START_SECONDS = 4
 ROLLOUT_START_SECONDS = 8
@@ -54,12 +54,10 @@ SETUPS = [
     pytest.param(
         Setup(during_rollout=("kubectl-node-by-node", "usher-drain")),
         id="killed-with-other-rollouts",
-        marks=pytest.mark.exhaustive,
     ),
     pytest.param(
         Setup(webhook_replicas=1, kills_controller=False, has_one_policy=True, limit_seconds=60),
         id="one-policy",
-        marks=pytest.mark.exhaustive,
     ),
 ]
 

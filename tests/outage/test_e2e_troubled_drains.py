@@ -20,7 +20,7 @@ from tests.outage.history import recording
 from tests.outage.node_bound import DATABASES, NodeBoundPool, evict, protect
 from tools.controlplane.fake_kubelet import START_SECONDS
 
-pytestmark = pytest.mark.e2e
+pytestmark = [pytest.mark.e2e, pytest.mark.exhaustive]
 
 FLAGS = ("--surge", "--wait-limit=1h")
 SLOW_START = {START_SECONDS: "3"}

@@ -68,6 +68,7 @@ def test_then_evict_flag_keeps_renewing_its_request_while_a_pdb_blocks_the_pod(c
         run.stop(patience=0)
 
 
+@pytest.mark.exhaustive
 def test_usher_yields_to_the_upstream_controller_again_after_a_webhook_outage(bed):
     cluster, webhook = bed
     with answering_the_probe(cluster, NAMESPACE):

@@ -353,6 +353,7 @@ def _wait_for_report(check, workload, names, outcome):
     eventually(is_reported, f"the problems are {names}, and the outcome is {outcome}")
 
 
+@pytest.mark.exhaustive
 def test_replacements_that_a_new_guard_denies_are_predicted(usher, bed, check, tmp_path):
     """The pods are older than the budget of one responder.
 

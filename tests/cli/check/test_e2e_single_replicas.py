@@ -1,8 +1,8 @@
 """Random single replicas under ``keepAvailable`` go down only as ``usher check`` predicted.
 
 The scheduler and the quota controller are real. Each Deployment has a namespace and nodes of its
-own, and one or two traits. The full run has every trait alone, too. Further cases vary the free
-room, and the priorities of two Deployments on the old node and of a bystander on the new one.
+own, and one or two traits. Every trait also occurs alone. Further cases vary the free room, and
+the priorities of two Deployments on the old node and of a bystander on the new one.
 
 A second test tries each obstacle to a surge, with and without a PDB that refuses the eviction.
 """
@@ -26,15 +26,14 @@ from tests.cli.check.bed import installed, ranked, without_usher
 from tests.cli.check.pools import ZONE, Pool, is_healthy, node_affinity, node_terms
 from tests.e2e.waiting import eventually
 from tests.fakes.programs.operators import owner
-from tests.fewer import count
 from tests.gate.tools import KubectlDrain
 from tools.controlplane.fake_kubelet import START_SECONDS
 from tools.generate.check_scene import HOSTNAME, apart, spread
 
-pytestmark = pytest.mark.e2e
+pytestmark = [pytest.mark.e2e, pytest.mark.exhaustive]
 
-CASES = count(40, in_ci=6)
-ROOM_CASES = count(20, in_ci=4)
+CASES = 40
+ROOM_CASES = 20
 AT_ONCE = 10
 ROOM_AT_ONCE = 4
 AMPLE = 2000
@@ -200,7 +199,6 @@ def _app(pod):
     return pod["metadata"]["labels"]["app"]
 
 
-@pytest.mark.scaled
 def test_single_replicas_go_down_only_as_predicted(usher, tmp_path):
     dice = random.Random(os.environ["USHER_TEST_SEED"])
     cases = draw_cases(dice) + draw_room_cases(dice)
@@ -301,7 +299,6 @@ def starts_extra_pod(pool, case, folder):
     return False
 
 
-@pytest.mark.exhaustive
 def test_surge_starts_a_pod_only_where_the_check_did_not_rule_it_out(usher, tmp_path):
     assert OBSTACLES.keys() >= set(ObstacleReason)
     cases = [

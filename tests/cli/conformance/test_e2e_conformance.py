@@ -157,6 +157,7 @@ def test_responder_that_ignores_cancellation_fails(database: Database) -> None:
     assert (found["turn"], found["canceled"]) == (set(), {ProtocolRequirement.CANCELED})
 
 
+@pytest.mark.exhaustive
 @pytest.mark.parametrize("kind", ["deleting", "silently-deleting"])
 def test_cancellation_scenario_is_skipped_if_the_responder_deletes_the_pod(
     database: Database, kind: str

@@ -75,7 +75,7 @@ def drained(patroni, pods, *, switchovers):
     ("positions", "switchovers"),
     [
         pytest.param([0], 1, id="primary"),
-        pytest.param([1], 0, id="replica"),
+        pytest.param([1], 0, id="replica", marks=pytest.mark.exhaustive),
         pytest.param([0, 1], 1, id="both", marks=pytest.mark.exhaustive),
     ],
 )
@@ -88,6 +88,7 @@ def test_drain_loses_no_write(patroni, positions, switchovers):
     assert (members(patroni)[0] != before[0]) == bool(switchovers)
 
 
+@pytest.mark.exhaustive
 def test_drain_waits_until_a_replica_is_eligible_for_the_switchover(patroni):
     primary, *replicas = members(patroni)
     for replica in replicas:

@@ -204,6 +204,7 @@ async def responding(cluster: client.Cluster) -> AsyncIterator[None]:
         await asyncio.wait([work])
 
 
+@pytest.mark.exhaustive
 async def test_surge_passes_the_responder_conformance_scenarios(shop: Shop) -> None:
     # The Lease of an earlier test's killed controller would count as an active controller.
     shop.call("DELETE", f"/apis/coordination.k8s.io/v1/namespaces/{NAMESPACE}/leases")

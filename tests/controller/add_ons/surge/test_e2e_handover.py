@@ -26,7 +26,7 @@ from tests.gate.tools import ClusterAutoscaler, KubectlDrain, UsherDrain
 from tools.controlplane import Mode
 from tools.controlplane.fake_kubelet import START_SECONDS
 
-pytestmark = pytest.mark.e2e
+pytestmark = [pytest.mark.e2e, pytest.mark.exhaustive]
 
 KEEPS_TURN = "PodDisruptionBudget web would refuse the eviction, so surge will try again"
 ADMISSION = "/apis/admissionregistration.k8s.io/v1"

@@ -106,6 +106,7 @@ def test_deleted_surge_policy_is_recreated(shop: Shop) -> None:
         assert eventually(stored_spec, "the policy is back") == spec
 
 
+@pytest.mark.exhaustive
 @pytest.mark.parametrize("max_surge", [1, "25%"])
 def test_three_of_five_pods_are_replaced_with_five_always_ready(
     shop: Shop, max_surge: int | str
