@@ -241,7 +241,6 @@ def test_gates_selectors_exempt_calls_but_a_condition_that_fails_does_not(releas
     upgrade()
 
 
-@pytest.mark.exhaustive
 def test_coverage_starts_with_an_upgrade_outlives_a_rollback_and_ends_with_the_release(release):
     pods = _with_pod(release, "upgraded", WAIT)
     pods.wait_for("job", 403)
